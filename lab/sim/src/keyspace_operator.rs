@@ -119,6 +119,8 @@ pub fn applied(world: &mut ServerWorld, command: &Command, outcome: Option<&Outc
         KeyspaceChange::Leave { .. } => world.count("keyspaces left"),
         KeyspaceChange::Place { .. }
         | KeyspaceChange::Adopt { .. }
+        | KeyspaceChange::Assign { .. }
+        | KeyspaceChange::Finish { .. }
         | KeyspaceChange::Member { .. } => {}
         KeyspaceChange::Delete { .. } => world.count("keyspaces deleted"),
     }

@@ -57,6 +57,7 @@
 
 mod bounded;
 mod error;
+mod layout;
 mod moves;
 pub mod mutants;
 mod position;
@@ -64,6 +65,7 @@ mod ring;
 
 pub use bounded::BoundedLoad;
 pub use error::RingError;
+pub use layout::{Assignment, Layout, Owners, PARTITIONS, Phase, partition};
 pub use moves::Move;
 pub use position::Position;
 pub use quorate_base::NodeId;

@@ -108,22 +108,23 @@ pub use caller::{Caller, Fence, User};
 pub use command::*;
 pub use compare::{Verdict, in_common, judge};
 pub use cursor::{Batch, Cursor, Delivery, Polled, Watch};
-pub use downgrade::{Downgrade, EVENTUAL_LEVEL, KEYSPACE_LEVEL, RIGHTS_LEVEL};
+pub use downgrade::{Downgrade, EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, RIGHTS_LEVEL};
 pub use fingerprint::{FINGERPRINT, Fingerprint, Fingerprints};
 pub use guard::{Fenced, Guard, GuardChange, GuardTable, MAX_GUARDS};
 pub use hash::{Checksum, checksum};
 pub use history_segment::{HistorySegment, NoSegmentCache, SegmentCache};
 pub use import::{ImportError, Importer};
 pub use keyspace::{
-    DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange, KeyspaceKind,
-    KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME, MAX_KEYSPACES,
-    MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, Stage,
+    Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange,
+    KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME,
+    MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, Stage,
 };
 pub use lease::Lease;
 pub use lessor::{CHECKPOINT, Due, Lessor, RETRY, REVOKES_PER_SECOND, Renewal};
 pub use member::Members;
 pub use page::Page;
 pub use quorate_engine::{Engine, EngineError, EngineRead, MemEngine, MemView, Pair};
+pub use quorate_ring::{Assignment, Layout, Phase};
 pub use reader::{RangeSize, ReadError, UpTo};
 pub use retention::{AutoCompactor, Retention};
 pub use ring::{Entry, Ring};

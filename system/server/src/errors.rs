@@ -373,7 +373,9 @@ pub fn refused(error: &StoreError) -> Status {
         StoreError::KeyspaceName { .. }
         | StoreError::NoReplicas
         | StoreError::Eventual(
-            EventualError::SettingOfOtherKind { .. } | EventualError::QuorumTooLarge { .. },
+            EventualError::SettingOfOtherKind { .. }
+            | EventualError::QuorumTooLarge { .. }
+            | EventualError::NoConflicts,
         )
         | StoreError::Zone { .. }
         | StoreError::Weight { .. } => Status::invalid_argument(format!("quorate: {error}")),

@@ -1,17 +1,20 @@
 //! The format of changes of the catalogue of keyspaces, in commands of the log.
 
 use crate::binary::{
-    Malformed, Read, get_bool, get_count, get_text, get_u8, get_u64, put_bytes, put_u64,
+    Malformed, Read, get_bool, get_bytes, get_count, get_text, get_u8, get_u64, put_bytes, put_u64,
 };
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_store::{
-    KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, MemberPlaceChange,
+    Conflicts, KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Layout,
+    MemberPlaceChange,
 };
 
 /// The formats of [`KeyspaceChange::Create`] and [`KeyspaceChange::Alter`]. The second one of each also has the quorums of eventual keyspaces. Builds below
 /// [`quorate_store::EVENTUAL_LEVEL`] know the first one only.
 const CREATE: [u8; 2] = [1, 11];
 const ALTER: [u8; 2] = [2, 12];
+/// The format of [`KeyspaceChange::Create`] with the quorums and the rule for conflicts.
+const CREATE_WITH_CONFLICTS: u8 = 13;
 
 fn put_settings(out: &mut BytesMut, settings: &KeyspaceSettings) {
     let KeyspaceSettings { replicas, max_bytes, max_keys, max_leases, max_watchers, .. } = settings;
@@ -37,7 +40,36 @@ fn get_u32(input: &mut Bytes, what: &'static str) -> Read<u32> {
     u32::try_from(get_u64(input, what)?).map_err(|_| Malformed { what })
 }
 
-fn get_create(input: &mut Bytes, has_quorums: bool) -> Read<KeyspaceChange> {
+fn put_create(
+    out: &mut BytesMut,
+    (name, kind): (&str, KeyspaceKind),
+    settings: &KeyspaceSettings,
+    members: &[u64],
+    has_quorums: bool,
+) {
+    let has_conflicts = settings.conflicts != Conflicts::default();
+    out.put_u8(if has_conflicts {
+        CREATE_WITH_CONFLICTS
+    } else {
+        CREATE[usize::from(has_quorums)]
+    });
+    put_bytes(out, name.as_bytes());
+    out.put_u8(match kind {
+        KeyspaceKind::Strong => 1,
+        KeyspaceKind::Eventual => 2,
+    });
+    put_settings(out, settings);
+    put_members(out, members);
+    if has_quorums || has_conflicts {
+        put_u64(out, u64::from(settings.write));
+        put_u64(out, u64::from(settings.read));
+    }
+    if has_conflicts {
+        out.put_u8(settings.conflicts as u8);
+    }
+}
+
+fn get_create(input: &mut Bytes, format: u8) -> Read<KeyspaceChange> {
     let name = get_text(input, "keyspace name")?;
     let kind = match get_u8(input, "keyspace kind")? {
         1 => KeyspaceKind::Strong,
@@ -45,9 +77,13 @@ fn get_create(input: &mut Bytes, has_quorums: bool) -> Read<KeyspaceChange> {
         _ => return Err(Malformed { what: "keyspace kind" }),
     };
     let (mut settings, members) = (get_settings(input)?, get_members(input)?);
-    if has_quorums {
+    if format != CREATE[0] {
         settings.write = get_u32(input, "write quorum")?;
         settings.read = get_u32(input, "read quorum")?;
+    }
+    if format == CREATE_WITH_CONFLICTS {
+        let conflicts = Conflicts::from_number(get_u8(input, "conflicts")?);
+        settings.conflicts = conflicts.ok_or(Malformed { what: "conflicts" })?;
     }
     Ok(KeyspaceChange::Create { name, kind, settings, members })
 }
@@ -129,18 +165,7 @@ fn get_place(input: &mut Bytes) -> Read<MemberPlaceChange> {
 pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
     match change {
         KeyspaceChange::Create { name, kind, settings, members } => {
-            let has_quorums = change.is_eventual();
-            out.put_u8(CREATE[usize::from(has_quorums)]);
-            put_bytes(out, name.as_bytes());
-            out.put_u8(match kind {
-                KeyspaceKind::Strong => 1,
-                KeyspaceKind::Eventual => 2,
-            });
-            put_settings(out, settings);
-            put_members(out, members);
-            for quorum in [settings.write, settings.read].into_iter().filter(|_| has_quorums) {
-                put_u64(out, u64::from(quorum));
-            }
+            put_create(out, (name, *kind), settings, members, change.is_eventual());
         }
         KeyspaceChange::Alter { id, settings } => {
             let has_quorums = change.is_eventual();
@@ -185,12 +210,23 @@ pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
             put_u64(out, *id);
             put_place(out, change);
         }
+        KeyspaceChange::Assign { id, layout } => {
+            out.put_u8(14);
+            put_u64(out, *id);
+            put_bytes(out, &layout.encode());
+        }
+        KeyspaceChange::Finish { id, member, epoch } => {
+            out.put_u8(15);
+            [id, member, epoch].into_iter().for_each(|number| put_u64(out, *number));
+        }
     }
 }
 
 pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
     Ok(match get_u8(input, "keyspace change")? {
-        format if CREATE.contains(&format) => get_create(input, format == CREATE[1])?,
+        format if CREATE.contains(&format) || format == CREATE_WITH_CONFLICTS => {
+            get_create(input, format)?
+        }
         format if ALTER.contains(&format) => KeyspaceChange::Alter {
             id: get_u64(input, "keyspace id")?,
             settings: get_alter(input, format == ALTER[1])?,
@@ -221,6 +257,16 @@ pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
         10 => {
             KeyspaceChange::Member { id: get_u64(input, "member id")?, change: get_place(input)? }
         }
+        14 => KeyspaceChange::Assign {
+            id: get_u64(input, "keyspace id")?,
+            layout: Layout::decode(&get_bytes(input, "layout")?)
+                .ok_or(Malformed { what: "layout" })?,
+        },
+        15 => KeyspaceChange::Finish {
+            id: get_u64(input, "keyspace id")?,
+            member: get_u64(input, "member id")?,
+            epoch: get_u64(input, "epoch")?,
+        },
         _ => return Err(Malformed { what: "keyspace change" }),
     })
 }
@@ -255,10 +301,17 @@ mod tests {
     }
 
     #[test]
-    fn changes_with_quorums_have_a_format_that_older_builds_refuse() {
+    fn changes_of_eventual_keyspaces_have_formats_that_older_builds_refuse() {
         let created = create(KeyspaceSettings { read: 1, ..Default::default() });
         let altered = alter(KeyspaceSettingsChange { write: Some(0), ..Default::default() });
-        for (change, format) in [(created, 11), (altered, 12)] {
+        let merging = create(KeyspaceSettings { conflicts: Conflicts::Sum, ..Default::default() });
+        let on = |id| quorate_store::Assignment::everywhere([quorate_base::NodeId(id)]);
+        let layout = Layout::new(on(1)).moving_to(on(2), vec![quorate_base::NodeId(1)]);
+        let assigned = KeyspaceChange::Assign { id: 7, layout };
+        let finished = KeyspaceChange::Finish { id: 7, member: 2, epoch: 1 };
+        for (change, format) in
+            [created, altered, merging, assigned, finished].into_iter().zip(11..)
+        {
             let payload = bytes(&change);
             assert_eq!(payload[0], format);
             assert_eq!(get_change(&mut payload.freeze()), Ok(change));

@@ -32,6 +32,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             max_requests,
             write,
             read,
+            conflicts: _,
         } = *settings;
         pb::KeyspaceSettings {
             replicas,
@@ -67,6 +68,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             max_requests,
             write,
             read,
+            conflicts: Default::default(),
         }
     }
 }

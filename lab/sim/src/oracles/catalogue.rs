@@ -74,6 +74,8 @@ impl Catalogue {
             KeyspaceChange::Alter { id, .. } => self.live.contains_key(id),
             KeyspaceChange::Place { .. }
             | KeyspaceChange::Adopt { .. }
+            | KeyspaceChange::Assign { .. }
+            | KeyspaceChange::Finish { .. }
             | KeyspaceChange::Member { .. } => {
                 unreachable!("nobody asks the catalogue for it")
             }

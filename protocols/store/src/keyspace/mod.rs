@@ -5,21 +5,25 @@
 //!
 //! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same catalogue.
 //!
-//! This file has the types. `settings.rs` has the kinds and what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `record.rs` has
+//! This file has the types. `settings.rs` has the kinds and what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
 //! the format of a keyspace on disk, and `member_place.rs` what placement knows of a member.
 
 mod member_place;
 mod moves;
+mod partitions;
 mod record;
 mod settings;
 mod table;
 
 pub use member_place::{MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange};
 pub use moves::{FormerMember, Stage};
-pub use settings::{EventualError, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange};
+pub use settings::{
+    Conflicts, EventualError, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange,
+};
 pub use table::Keyspaces;
 
-use std::collections::BTreeMap;
+use quorate_ring::Layout;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The name of group 0's keyspace, which always exists and is not in the catalogue.
 pub const DEFAULT_KEYSPACE: &str = "default";
@@ -50,6 +54,10 @@ pub struct Keyspace {
     pub number: u64,
     /// The members that kept it before: see `moves.rs`.
     pub former: BTreeMap<u64, FormerMember>,
+    /// The layout of a partitioned keyspace after its first move: see [`Keyspace::layout`].
+    pub assigned: Option<Layout>,
+    /// The members that have finished the phase of that layout.
+    pub finished: BTreeSet<u64>,
 }
 
 /// A change of the catalogue.
@@ -85,4 +93,10 @@ pub enum KeyspaceChange {
     /// Changes what placement knows of a member.
     #[allow(missing_docs)]
     Member { id: u64, change: MemberPlaceChange },
+    /// Gives the partitions of a keyspace other owners. The layout comes from [`Layout::moving_to`].
+    #[allow(missing_docs)]
+    Assign { id: u64, layout: Layout },
+    /// A member of a partitioned keyspace has finished the phase of the layout `epoch`.
+    #[allow(missing_docs)]
+    Finish { id: u64, member: u64, epoch: u64 },
 }

@@ -1,8 +1,9 @@
 //! The format of a keyspace on disk.
 
-use super::{FormerMember, Keyspace, KeyspaceKind, KeyspaceSettings, Stage};
+use super::{Conflicts, FormerMember, Keyspace, KeyspaceKind, KeyspaceSettings, Stage};
 use crate::layout;
-use bytes::BufMut;
+use bytes::{Buf, BufMut};
+use quorate_ring::Layout;
 use std::collections::BTreeMap;
 
 /// The version of the records. Another kind of keyspaces gets another one, which older builds refuse.
@@ -11,13 +12,20 @@ const STRONG: u8 = 1;
 const MOVED: u8 = 2;
 /// The version of the records of eventual keyspaces: former members follow, then the quorums.
 const EVENTUAL: u8 = 3;
+/// As [`EVENTUAL`]. The rule for conflicts, the members that have finished a phase, and the layout follow.
+const PARTITIONED: u8 = 4;
 
 pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
     let Keyspace { name, kind, settings, members, founders, .. } = keyspace;
     let version = match kind {
         KeyspaceKind::Strong if keyspace.number == 0 => STRONG,
         KeyspaceKind::Strong => MOVED,
-        KeyspaceKind::Eventual => EVENTUAL,
+        KeyspaceKind::Eventual
+            if keyspace.assigned.is_none() && settings.conflicts == Conflicts::default() =>
+        {
+            EVENTUAL
+        }
+        KeyspaceKind::Eventual => PARTITIONED,
     };
     let mut out = vec![version, u8::from(keyspace.moves), name.len() as u8];
     out.extend_from_slice(name.as_bytes());
@@ -40,9 +48,15 @@ pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
             out.put_u64(former.term);
         }
     }
-    if version == EVENTUAL {
+    if version >= EVENTUAL {
         out.put_u32(settings.write);
         out.put_u32(settings.read);
+    }
+    if version == PARTITIONED {
+        out.put_u8(settings.conflicts as u8);
+        out.put_u32(keyspace.finished.len() as u32);
+        keyspace.finished.iter().for_each(|member| out.put_u64(*member));
+        out.extend(keyspace.assigned.iter().flat_map(Layout::encode));
     }
     out
 }
@@ -55,7 +69,7 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
         Some(head)
     };
     let version = take(1)?[0];
-    if ![STRONG, MOVED, EVENTUAL].contains(&version) {
+    if ![STRONG, MOVED, EVENTUAL, PARTITIONED].contains(&version) {
         return None;
     }
     let moves = take(1)? == [1];
@@ -85,7 +99,7 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
         }
     }
     let (mut kind, mut write, mut read) = (KeyspaceKind::Strong, 0, 0);
-    if version == EVENTUAL {
+    if version >= EVENTUAL {
         kind = KeyspaceKind::Eventual;
         (write, read) = (layout::read_u32(take(4)?, 0), layout::read_u32(take(4)?, 0));
     }
@@ -98,7 +112,25 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
         max_requests,
         write,
         read,
+        conflicts: Conflicts::default(),
     };
-    let keyspace = Keyspace { id, name, kind, settings, members, founders, moves, number, former };
-    rest.is_empty().then_some(keyspace)
+    let keyspace = Keyspace { id, name, kind, settings, members, founders, ..Keyspace::default() };
+    let keyspace = Keyspace { moves, number, former, ..keyspace };
+    if version == PARTITIONED {
+        with_layout(keyspace, rest)
+    } else {
+        rest.is_empty().then_some(keyspace)
+    }
+}
+
+/// Reads the end of a record of the version [`PARTITIONED`].
+fn with_layout(mut keyspace: Keyspace, mut rest: &[u8]) -> Option<Keyspace> {
+    keyspace.settings.conflicts = Conflicts::from_number(rest.try_get_u8().ok()?)?;
+    for _ in 0..rest.try_get_u32().ok()? {
+        keyspace.finished.insert(rest.try_get_u64().ok()?);
+    }
+    if !rest.is_empty() {
+        keyspace.assigned = Some(Layout::decode(rest)?);
+    }
+    Some(keyspace)
 }

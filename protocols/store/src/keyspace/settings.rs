@@ -14,6 +14,32 @@ pub enum KeyspaceKind {
     Eventual,
 }
 
+/// How an eventual keyspace resolves concurrent puts to one key.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub enum Conflicts {
+    /// The put with the greatest stamp of the hybrid clock wins.
+    #[default]
+    LastWriter = 0,
+    /// All values stay, and the next reader gets them with a context.
+    Siblings = 1,
+    /// The greatest number wins.
+    Max = 2,
+    /// The smallest number wins.
+    Min = 3,
+    /// The numbers add up.
+    Sum = 4,
+    /// The values are united.
+    Union = 5,
+}
+
+impl Conflicts {
+    /// The variant with this number, which is how records and commands store it.
+    pub fn from_number(number: u8) -> Option<Conflicts> {
+        use Conflicts::{LastWriter, Max, Min, Siblings, Sum, Union};
+        [LastWriter, Siblings, Max, Min, Sum, Union].into_iter().find(|it| *it as u8 == number)
+    }
+}
+
 /// What an operator decides about a keyspace. A limit of 0 is no limit.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct KeyspaceSettings {
@@ -34,6 +60,8 @@ pub struct KeyspaceSettings {
     pub write: u32,
     /// The number of replicas that a read compares; 0 for a majority. Only an eventual keyspace has this setting: see [`Keyspace::read_quorum`].
     pub read: u32,
+    /// Only an eventual keyspace has this setting. It cannot be changed after the creation.
+    pub conflicts: Conflicts,
 }
 
 /// A change of [`KeyspaceSettings`]. `None` leaves a field as it is.
@@ -62,6 +90,8 @@ pub enum EventualError {
     /// A downgrade would lead to a build that cannot read eventual keyspaces. The keyspace with this name is one.
     #[allow(missing_docs)]
     Used { name: String },
+    /// A strong keyspace was given a rule for conflicts.
+    NoConflicts,
 }
 
 impl From<EventualError> for StoreError {
@@ -76,14 +106,15 @@ impl fmt::Display for EventualError {
             EventualError::SettingOfOtherKind { kind, setting, value } => {
                 let reason = match kind {
                     KeyspaceKind::Strong => "a strong keyspace: its quorums are always majorities",
-                    KeyspaceKind::Eventual => "an eventual keyspace, which has no limits",
+                    KeyspaceKind::Eventual => "an eventual keyspace, which has no leases and no watchers",
                 };
                 write!(f, "{setting} is {value}, and must be 0 for {reason}")
             }
             EventualError::QuorumTooLarge { setting, value, replicas } => {
                 write!(f, "{setting} is {value}, above the number of replicas, {replicas}")
             }
-            EventualError::Used { name } => write!(
+            EventualError::NoConflicts => f.write_str("a strong keyspace orders all writes, so it has no conflicts: create an eventual keyspace"),
+EventualError::Used { name } => write!(
                 f,
                 "keyspace {name:?} is eventual, which the older version cannot read: delete it first"
             ),
@@ -92,6 +123,12 @@ impl fmt::Display for EventualError {
 }
 
 impl KeyspaceSettings {
+    /// True if builds below [`PARTITION_LEVEL`](crate::PARTITION_LEVEL) do not have these settings for this kind.
+    pub(super) fn needs_partition_level(&self, kind: KeyspaceKind) -> bool {
+        let has_limits = self.max_bytes > 0 || self.max_keys > 0 || self.max_requests > 0;
+        self.conflicts != Conflicts::default() || kind.is_partitioned() && has_limits
+    }
+
     /// These settings after a change.
     pub(super) fn with(&self, change: &KeyspaceSettingsChange) -> KeyspaceSettings {
         KeyspaceSettings {
@@ -103,6 +140,7 @@ impl KeyspaceSettings {
             max_requests: change.max_requests.unwrap_or(self.max_requests),
             write: change.write.unwrap_or(self.write),
             read: change.read.unwrap_or(self.read),
+            conflicts: self.conflicts,
         }
     }
 }
@@ -120,7 +158,7 @@ impl Keyspace {
     }
 
     fn quorum(&self, setting: u32) -> usize {
-        if setting == 0 { self.members.len() / 2 + 1 } else { setting as usize }
+        if setting == 0 { self.copies() / 2 + 1 } else { setting as usize }
     }
 
     /// Checks the settings that depend on the kind.
@@ -131,16 +169,15 @@ impl Keyspace {
             KeyspaceKind::Strong => {
                 quorums.map(|(setting, value)| (setting, u64::from(value))).to_vec()
             }
-            KeyspaceKind::Eventual => vec![
-                ("max_bytes", settings.max_bytes),
-                ("max_keys", settings.max_keys),
-                ("max_leases", settings.max_leases),
-                ("max_watchers", settings.max_watchers),
-                ("max_requests", settings.max_requests),
-            ],
+            KeyspaceKind::Eventual => {
+                vec![("max_leases", settings.max_leases), ("max_watchers", settings.max_watchers)]
+            }
         };
         if let Some((setting, value)) = of_other_kind.into_iter().find(|(_, value)| *value > 0) {
             return Err(EventualError::SettingOfOtherKind { kind, setting, value }.into());
+        }
+        if kind == KeyspaceKind::Strong && settings.conflicts != Conflicts::default() {
+            return Err(EventualError::NoConflicts.into());
         }
         // The keyspace may have fewer members than replicas, or get fewer replicas.
         let members = self.members.len() as u32;
@@ -156,6 +193,14 @@ impl Keyspace {
 }
 
 impl KeyspaceChange {
+    /// True for a change that builds below [`PARTITION_LEVEL`](crate::PARTITION_LEVEL) cannot read, or would refuse.
+    pub fn needs_partition_level(&self) -> bool {
+        if let KeyspaceChange::Create { kind, settings, .. } = self {
+            return settings.needs_partition_level(*kind);
+        }
+        matches!(self, KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. })
+    }
+
     /// True for a change that names the eventual kind or a setting that only this kind has. Builds below [`EVENTUAL_LEVEL`](crate::EVENTUAL_LEVEL) cannot read
     /// it.
     pub fn is_eventual(&self) -> bool {
@@ -174,6 +219,7 @@ impl KeyspaceChange {
             | KeyspaceChange::Adopt { .. }
             | KeyspaceChange::Delete { .. }
             | KeyspaceChange::Member { .. } => false,
+            KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. } => true,
         }
     }
 }

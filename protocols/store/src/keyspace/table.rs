@@ -6,7 +6,7 @@ use super::{
     MAX_KEYSPACES, MemberPlace,
 };
 use crate::applier::Applier;
-use crate::downgrade::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PLACE_LEVEL};
+use crate::downgrade::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
 use crate::engine::{Engine, EngineError, EngineRead};
 use crate::layout::{self, KEYSPACE};
 use crate::reader::ReadError;
@@ -29,6 +29,7 @@ pub struct Keyspaces {
 }
 
 /// What a change of the catalogue has changed.
+#[allow(clippy::large_enum_variant)] // It is returned and taken apart at once.
 enum Changed {
     /// The keyspace; a deleted one as it was.
     Keyspace(Keyspace),
@@ -82,8 +83,13 @@ impl Keyspaces {
         if level < KEYSPACE_LEVEL && self.were_used() {
             return Err(StoreError::KeyspacesUsed);
         }
-        let is_eventual = |keyspace: &&Keyspace| keyspace.kind == KeyspaceKind::Eventual;
-        if let Some(keyspace) = self.all().find(is_eventual).filter(|_| level < EVENTUAL_LEVEL) {
+        let is_unreadable = |keyspace: &&Keyspace| {
+            let is_new = keyspace.assigned.is_some()
+                || keyspace.settings.needs_partition_level(keyspace.kind);
+            keyspace.kind == KeyspaceKind::Eventual
+                && level < if is_new { PARTITION_LEVEL } else { EVENTUAL_LEVEL }
+        };
+        if let Some(keyspace) = self.all().find(is_unreadable) {
             return Err(EventualError::Used { name: keyspace.name.clone() }.into());
         }
         if level < PLACE_LEVEL && self.all().any(|keyspace| keyspace.number > 0) {
@@ -101,10 +107,7 @@ impl Keyspaces {
             KeyspaceChange::Create { name, kind, settings, members } => {
                 let (name, members) = (name.clone(), distinct(members)?);
                 let (kind, settings) = (*kind, settings.clone());
-                let founders = match kind {
-                    KeyspaceKind::Strong => members.clone(),
-                    KeyspaceKind::Eventual => Vec::new(),
-                };
+                let founders = if kind.is_partitioned() { Vec::new() } else { members.clone() };
                 let new =
                     Keyspace { name, kind, settings, members, founders, ..Keyspace::default() };
                 Ok(Changed::Keyspace(self.create(new)?))
@@ -124,30 +127,30 @@ impl Keyspaces {
                 keyspace.members = members;
                 Ok(Changed::Keyspace(keyspace.clone()))
             }
-            KeyspaceChange::Settle { id, members } => {
-                let keyspace = self.get_mut(*id)?;
+            KeyspaceChange::Settle { id, members } => self.edit(*id, |keyspace| {
                 // The keyspace may have been moved again meanwhile.
                 if keyspace.members == *members && keyspace.number == 0 {
                     keyspace.moves = false;
                     keyspace.founders.clear();
                 }
-                Ok(Changed::Keyspace(keyspace.clone()))
-            }
+            }),
             KeyspaceChange::Move { id, members } => {
                 let members = distinct(members)?;
                 let keyspace = self.get_mut(*id)?;
                 keyspace.move_to(members)?;
                 Ok(Changed::Keyspace(keyspace.clone()))
             }
-            KeyspaceChange::Reach { id, number } => {
+            KeyspaceChange::Reach { id, number } => self.edit(*id, |it| it.reached(*number)),
+            KeyspaceChange::Leave { id, member, term } => {
+                self.edit(*id, |it| it.left(*member, *term))
+            }
+            KeyspaceChange::Assign { id, layout } => {
                 let keyspace = self.get_mut(*id)?;
-                keyspace.reached(*number);
+                keyspace.assign(layout)?;
                 Ok(Changed::Keyspace(keyspace.clone()))
             }
-            KeyspaceChange::Leave { id, member, term } => {
-                let keyspace = self.get_mut(*id)?;
-                keyspace.left(*member, *term);
-                Ok(Changed::Keyspace(keyspace.clone()))
+            KeyspaceChange::Finish { id, member, epoch } => {
+                self.edit(*id, |it| it.finish(*member, *epoch))
             }
             KeyspaceChange::Adopt { number } => {
                 self.adopted = self.adopted.max(*number);
@@ -165,6 +168,12 @@ impl Keyspaces {
                 Ok(Changed::Member(*id))
             }
         }
+    }
+
+    fn edit(&mut self, id: u64, edit: impl FnOnce(&mut Keyspace)) -> Result<Changed, StoreError> {
+        let keyspace = self.get_mut(id)?;
+        edit(keyspace);
+        Ok(Changed::Keyspace(keyspace.clone()))
     }
 
     fn create(&mut self, keyspace: Keyspace) -> Result<Keyspace, StoreError> {
@@ -296,6 +305,8 @@ impl<E: Engine> Applier<E> {
             | KeyspaceChange::Reach { .. }
             | KeyspaceChange::Leave { .. }
             | KeyspaceChange::Adopt { .. }
+            | KeyspaceChange::Assign { .. }
+            | KeyspaceChange::Finish { .. }
             | KeyspaceChange::Delete { .. } => &[],
         };
         // Without a table, the members are those of the first configuration, which only consensus knows.

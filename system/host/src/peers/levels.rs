@@ -15,7 +15,9 @@
 
 use quorate_base::NodeId;
 use quorate_storage::files;
-use quorate_store::{Action, Caller, EVENTUAL_LEVEL, KeyspaceChange, RIGHTS_LEVEL};
+use quorate_store::{
+    Action, Caller, EVENTUAL_LEVEL, KeyspaceChange, PARTITION_LEVEL, RIGHTS_LEVEL,
+};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -24,8 +26,8 @@ use std::sync::Mutex;
 ///
 /// 1: keys, transactions, leases, compactions, alarms. 2: callers, members, users and roles,
 /// checkpoints of audit logs. 3: downgrades. 4: keyspaces. 5: rights on keyspaces, zones and
-/// weights of members. 6: eventual keyspaces.
-pub const LEVEL: u32 = 6;
+/// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
+pub const LEVEL: u32 = 7;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
 pub const COMPARES_KEYSPACES: u32 = 5;
@@ -60,6 +62,7 @@ pub fn needed(caller: &Caller, action: &Action) -> u32 {
             2
         }
         Action::Downgrade(_) => 3,
+        Action::Keyspace(change) if change.needs_partition_level() => PARTITION_LEVEL,
         Action::Keyspace(change) if change.is_eventual() => EVENTUAL_LEVEL,
         Action::Keyspace(
             KeyspaceChange::Move { .. }
