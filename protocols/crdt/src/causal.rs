@@ -112,6 +112,12 @@ impl<S: DotStore> Causal<S> {
         &self.context
     }
 
+    /// The delta that removes every update that this state has seen, also at a replica that receives the update later.
+    #[must_use]
+    pub fn removal(&self) -> Causal<S> {
+        Causal { store: S::default(), context: self.context.clone() }
+    }
+
     /// Changes the contents by one mutator, and returns the delta for the other replicas. Store the
     /// new state before the delta leaves.
     ///

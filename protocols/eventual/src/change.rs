@@ -35,7 +35,7 @@ fn is_too_large(value: Option<&Value>, updated: &Updated<Value>) -> bool {
     added > 0 && added + value.map_or(0, Merge::size) > MAX_COLLECTION
 }
 
-fn apply(key: Key<'_>, operation: &Operation) -> Outcome {
+pub(crate) fn apply(key: Key<'_>, operation: &Operation) -> Outcome {
     match operation {
         Operation::Put { text, expiry, only_if, returns_old } => {
             key.put(text, *expiry, *only_if, *returns_old)
@@ -56,24 +56,27 @@ fn apply(key: Key<'_>, operation: &Operation) -> Outcome {
         Operation::RemoveFields(names) => key.remove_fields(names),
         Operation::AddToField { field, number } => key.add_to_field(field, *number),
         Operation::AddDecimalToField { field, number } => key.add_decimal_to_field(field, number),
+        Operation::SetFlag(enables) => key.set_flag(*enables),
+        Operation::Ruled { rule, seen, operation } => key.ruled(*rule, seen.as_deref(), operation),
     }
 }
 
 pub(crate) type Outcome = Result<(Updated<Value>, Answer), Refusal>;
 
 /// What an operation finds at its key.
+#[derive(Clone, Copy)]
 pub(crate) struct Key<'a> {
-    /// The value, which has not expired. It may be empty.
-    value: Option<&'a Value>,
+    /// The value, which may be empty. Only siblings may have expired.
+    pub value: Option<&'a Value>,
     /// The operation replaces an empty value by one of another type.
-    is_new: bool,
+    pub is_new: bool,
     pub by: &'a Author,
 }
 
 impl<'a> Key<'a> {
     /// The value, unless the key reads as absent.
     pub fn value(&self) -> Option<&'a Value> {
-        self.value.filter(|value| !value.content.is_empty())
+        self.value.filter(|value| value.kind(self.by.time).is_some())
     }
 
     pub fn text(&self) -> Result<Option<Bytes>, Refusal> {
@@ -88,7 +91,7 @@ impl<'a> Key<'a> {
         let Some(value) = self.value else { return Ok(None) };
         let part = select(&value.content);
         if part.is_none() {
-            if !value.content.is_empty() {
+            if self.value().is_some() {
                 return Err(Refusal::WrongType);
             }
             // An addition cannot make an empty set a hash: copies of both would not merge.
@@ -100,7 +103,8 @@ impl<'a> Key<'a> {
     /// Adds to the value. Nothing is written if a set or hash stays as it is.
     pub fn merge(&self, content: Content) -> Updated<Value> {
         let is_same = match &content {
-            Content::Text(_) => false,
+            Content::Text(_) | Content::Flag(_) => false,
+            Content::Siblings(_) => content == content.without_changes(),
             Content::Set(set) => *set == Members::default(),
             Content::Hash(hash) => *hash == Fields::default(),
         };
@@ -109,13 +113,17 @@ impl<'a> Key<'a> {
         }
         let expiry = match self.value {
             // The key was absent, and begins without an expiry.
-            Some(value) if value.content.is_empty() && value.expires_at().is_some() => {
+            Some(value) if value.content.is_empty() && value.expires() => {
                 self.expiry_of(value, None)
             }
             Some(value) => value.expiry.clone(),
             None => LwwRegister::default(),
         };
-        let value = Value { content, expiry };
+        self.added(Value { content, expiry })
+    }
+
+    /// Adds a delta to the value, or replaces a value of another type by the delta.
+    pub fn added(&self, value: Value) -> Updated<Value> {
         if self.is_new { Updated::Replaced(Some(value)) } else { Updated::Added(value) }
     }
 
@@ -180,7 +188,12 @@ impl<'a> Key<'a> {
         if mutant!(EVENTUAL_623_EMPTIED_KEY_KEEPS_EXPIRY) && value.content.is_empty() {
             return value.expiry.clone();
         }
-        let last = value.expiry.stamp();
+        self.new_expiry(at)
+    }
+
+    /// An expiry that wins over the known one.
+    pub fn new_expiry(&self, at: Option<Duration>) -> LwwRegister<Option<Duration>> {
+        let last = self.value.and_then(|value| value.expiry.stamp());
         let mut expiry = LwwRegister::default();
         expiry.write(last.map_or(self.by.stamp, |last| after(last, self.by.stamp)), at);
         expiry

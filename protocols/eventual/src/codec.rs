@@ -1,7 +1,8 @@
 //! The bytes of versions, operations and answers. A change here needs a new version of the format.
 
+use crate::siblings::Siblings;
 use crate::value::{Content, Field, Fields, Members, Text};
-use crate::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Refusal, Value};
+use crate::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Refusal, Rule, Value};
 use bytes::Bytes;
 use quorate_crdt::{Binary, DecodeError, Input, LwwRegister, PnCounter, write_list};
 use quorate_quorum::{HybridStamp, Version};
@@ -16,6 +17,11 @@ const PLAIN_TEXT: u8 = 1;
 const TEXT: u8 = 2;
 const SET: u8 = 3;
 const HASH: u8 = 4;
+const FLAG: u8 = 5;
+const SIBLINGS: u8 = 6;
+
+/// The kind of [`Operation::Ruled`].
+const RULED: u8 = 18;
 
 /// A version as bytes. Equal versions have equal bytes.
 pub(crate) fn encode_version(version: &Version<Value>) -> Vec<u8> {
@@ -43,7 +49,12 @@ pub(crate) fn decode_version(bytes: &Bytes) -> Result<Version<Value>, DecodeErro
         }
         SET => Some(Content::Set(Members::read_from(&mut from)?)),
         HASH => Some(Content::Hash(Fields::read_from(&mut from)?)),
-        other => return Err(unknown(other, HASH)),
+        FLAG => Some(Content::Flag(Binary::read_from(&mut from)?)),
+        SIBLINGS => {
+            let rule = choice(&Rule::ALL, &mut from)?;
+            Some(Content::Siblings(Siblings { rule, register: Binary::read_from(&mut from)? }))
+        }
+        other => return Err(unknown(other, SIBLINGS)),
     };
     let version = Version { stamp, value: content.map(|content| Value { content, expiry }) };
     // Finds everything that was written in another way, without a copy of the text.
@@ -64,6 +75,8 @@ fn write_head(version: &Version<Value>, into: &mut Vec<u8>) {
         }
         Some((Content::Set(_), _)) => SET,
         Some((Content::Hash(_), _)) => HASH,
+        Some((Content::Flag(_), _)) => FLAG,
+        Some((Content::Siblings(_), _)) => SIBLINGS,
     };
     into.extend([FORMAT, kind]);
     version.stamp.write_to(into);
@@ -73,13 +86,19 @@ fn write_head(version: &Version<Value>, into: &mut Vec<u8>) {
         Content::Text(text) => text.added.write_to(into),
         Content::Set(set) => set.write_to(into),
         Content::Hash(hash) => hash.write_to(into),
+        Content::Flag(flag) => flag.write_to(into),
+        Content::Siblings(Siblings { rule, register }) => {
+            (*rule as u64).write_to(into);
+            register.write_to(into);
+        }
     }
 }
 
 fn last_text(version: &Version<Value>) -> &[u8] {
     match version.value.as_ref().map(|value| &value.content) {
         Some(Content::Text(text)) => &text.written,
-        Some(Content::Set(_) | Content::Hash(_)) | None => &[],
+        Some(Content::Set(_) | Content::Hash(_) | Content::Flag(_) | Content::Siblings(_))
+        | None => &[],
     }
 }
 
@@ -109,7 +128,7 @@ const EXPIRE_IF: [ExpireIf; 6] = [
     ExpireIf::Earlier,
     ExpireIf::ExpiresLater,
 ];
-const REFUSALS: [Refusal; 10] = [
+const REFUSALS: [Refusal; 14] = [
     Refusal::WrongType,
     Refusal::NotAnInteger,
     Refusal::NotADecimal,
@@ -120,6 +139,10 @@ const REFUSALS: [Refusal; 10] = [
     Refusal::InfiniteNumber,
     Refusal::TooLong,
     Refusal::TooLarge,
+    Refusal::HasSiblings,
+    Refusal::TooManySiblings,
+    Refusal::RuleNeedsInteger,
+    Refusal::RuleNeedsList,
 ];
 
 impl Operation {
@@ -150,6 +173,10 @@ impl Operation {
             Operation::RemoveFields(names) => write(14, &[&List(names)]),
             Operation::AddToField { field, number } => write(15, &[field, number]),
             Operation::AddDecimalToField { field, number } => write(16, &[field, number]),
+            Operation::SetFlag(enables) => write(17, &[enables]),
+            Operation::Ruled { rule, seen, operation } => {
+                write(RULED, &[&(*rule as u64), &seen.as_deref().cloned(), &operation.encode()])
+            }
         }
     }
 
@@ -199,7 +226,18 @@ impl Operation {
                 let field = Bytes::read_from(from)?;
                 Operation::AddDecimalToField { field, number: Bytes::read_from(from)? }
             }
-            other => return Err(unknown(other, 16)),
+            17 => Operation::SetFlag(bool::read_from(from)?),
+            RULED => {
+                let (rule, seen) =
+                    (choice(&Rule::ALL, from)?, Option::read_from(from)?.map(Box::new));
+                let inner = Bytes::read_from(from)?;
+                // Without this check, damaged bytes could exhaust the stack.
+                if begin(&inner)?.0 == RULED {
+                    return Err(DecodeError::NotCanonical);
+                }
+                Operation::Ruled { rule, seen, operation: Box::new(Operation::decode(&inner)?) }
+            }
+            other => return Err(unknown(other, RULED)),
         };
         if from.remaining() == 0 { Ok(operation) } else { Err(DecodeError::NotCanonical) }
     }

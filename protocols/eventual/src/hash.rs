@@ -105,6 +105,6 @@ impl Key<'_> {
 fn hash(content: &Content) -> Option<&Fields> {
     match content {
         Content::Hash(hash) => Some(hash),
-        Content::Text(_) | Content::Set(_) => None,
+        Content::Text(_) | Content::Set(_) | Content::Flag(_) | Content::Siblings(_) => None,
     }
 }

@@ -23,6 +23,8 @@
 //! | `HSET` of one field | the last one wins |
 //! | `HSET` and `HINCRBY` of one field | the `HSET` wins |
 //! | `SET`, `DEL`, `APPEND`, `SETRANGE` or `INCRBYFLOAT`, and anything else | the last of these wins, and what was added to the old value is lost |
+//! | puts in a keyspace with a [`Rule`] | all stay, and a read returns or merges them |
+//! | a flag is enabled and disabled | the flag is enabled |
 //! | `EXPIRE` and `PERSIST` | the last one wins |
 //! | a number, a set or a hash is created under one key | the hash wins over the set, and the set over the number |
 //!
@@ -87,6 +89,7 @@ mod catch_up;
 mod change;
 mod codec;
 mod decimal;
+mod flag;
 mod hash;
 mod integer;
 #[doc(hidden)]
@@ -95,6 +98,7 @@ mod operation;
 mod replica;
 mod serial;
 mod set;
+mod siblings;
 mod storage;
 mod text;
 mod value;
@@ -106,12 +110,14 @@ pub use caller::Caller;
 pub use operation::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Refusal};
 pub use quorate_base::NodeId;
 pub use quorate_crdt::DecodeError;
+pub use quorate_paxos::registers::OperationId;
 pub use quorate_quorum::{HybridStamp, KeyState, Merge};
 pub use replica::{Event, Message, Replica, Request, Start};
 pub use serial::{
     Serial, SerialAnswer, SerialChange, SerialConfig, SerialEvent, SerialMessage, SerialOperation,
     SerialOutcome, SerialRequest,
 };
+pub use siblings::{Context, MAX_SIBLINGS, Rule};
 pub use storage::{Store, read, read_all, read_range, read_registers};
 pub use text::MAX_TEXT;
 pub use value::{Kind, MAX_COLLECTION, MAX_REPLICAS, Value};

@@ -21,6 +21,18 @@ quorate_base::mutants! {
         "An addition to a field takes over the sums of the other actors, which then count twice.";
     EVENTUAL_629_WRITE_BELOW_KNOWN_EPOCH = 629, "clocks that differ", "later-writes-win",
         "The new text of a field has the stamp of a slow clock, and the old text stays.";
+    EVENTUAL_780_CONTEXT_IS_IGNORED = 780, "lost updates", "siblings",
+        "A put replaces what its replica knows, instead of what its client has read.";
+    EVENTUAL_781_EVERY_PUT_IS_A_SIBLING = 781, "basho/riak_kv#746", "siblings",
+        "Puts without a context pile up as siblings, although none of them is concurrent.";
+    EVENTUAL_782_DELETION_TAKES_UNSEEN_PUTS = 782, "tombstones beside siblings", "siblings",
+        "A deletion leaves a tombstone, which also deletes concurrent puts.";
+    EVENTUAL_783_EQUAL_NUMBERS_COUNT_ONCE = 783, "siblings as a set", "siblings",
+        "The sum of two concurrent puts of the same number counts one of them.";
+    EVENTUAL_784_EXPIRY_REVIVES_REPLACED_PUT = 784, "lazy expiry", "expired-siblings",
+        "When a value expires, the value that it replaced comes back.";
+    EVENTUAL_785_ENABLED_FLAG_IS_NOT_ENABLED = 785, "enable-wins flags", "flags",
+        "Enabling an enabled flag writes nothing, and a concurrent disabling wins.";
 }
 
 pub use serial::EVENTUAL_710_NEXT_PROPOSER_GETS_NEW_ID;

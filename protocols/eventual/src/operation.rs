@@ -1,5 +1,6 @@
 //! The operations on a value, and what the caller learns.
 
+use crate::{Context, Rule};
 use bytes::Bytes;
 use std::fmt;
 use std::time::Duration;
@@ -126,6 +127,17 @@ pub enum Operation {
         /// The number.
         number: Bytes,
     },
+    /// Enables or disables a flag. The answer is 1 if the flag was enabled before, and 0 otherwise.
+    SetFlag(bool),
+    /// Performs an operation in a keyspace with a rule for conflicts. See [`Operation::under`] and [`Operation::replacing`].
+    Ruled {
+        /// The rule.
+        rule: Rule,
+        /// The puts that a write replaces; `None` for all that the replica knows.
+        seen: Option<Box<Context>>,
+        /// The operation, which has no rule of its own.
+        operation: Box<Operation>,
+    },
 }
 
 /// What the caller of an operation learns.
@@ -179,6 +191,14 @@ pub enum Refusal {
     TooLong,
     /// The set or hash would exceed [`MAX_COLLECTION`](crate::MAX_COLLECTION).
     TooLarge,
+    /// The key has several values, and the operation needs one.
+    HasSiblings,
+    /// The siblings would exceed [`MAX_SIBLINGS`](crate::MAX_SIBLINGS) or [`MAX_COLLECTION`](crate::MAX_COLLECTION).
+    TooManySiblings,
+    /// The rule of the keyspace merges integers, and the new value is none.
+    RuleNeedsInteger,
+    /// The rule of the keyspace merges lists, and the new value is none.
+    RuleNeedsList,
 }
 
 impl fmt::Display for Refusal {
@@ -196,6 +216,10 @@ impl fmt::Display for Refusal {
             Refusal::InfiniteNumber => "ERR value is NaN or Infinity",
             Refusal::TooLong => "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
             Refusal::TooLarge => "ERR this set or hash has no room for that: it may take 2 MiB, with 64 bytes for each entry",
+            Refusal::HasSiblings => "CONFLICT this key has the values of several concurrent writes: read them with `quorate get`, or replace them with SET",
+            Refusal::TooManySiblings => "ERR a key of this keyspace takes at most 64 concurrent values, of 2 MiB together",
+            Refusal::RuleNeedsInteger => "ERR this keyspace merges numbers: the value must be an integer of 64 bits",
+            Refusal::RuleNeedsList => "ERR this keyspace merges lists: the value must be like a,b,c, without empty elements, and no JSON",
         })
     }
 }

@@ -72,6 +72,6 @@ impl Key<'_> {
 fn set(content: &Content) -> Option<&Members> {
     match content {
         Content::Set(set) => Some(set),
-        Content::Text(_) | Content::Hash(_) => None,
+        Content::Text(_) | Content::Hash(_) | Content::Flag(_) | Content::Siblings(_) => None,
     }
 }

@@ -65,7 +65,7 @@ impl Key<'_> {
     pub fn add(mut self, number: i64) -> Outcome {
         let text = self.part(|content| match content {
             Content::Text(text) => Some(text),
-            Content::Set(_) | Content::Hash(_) => None,
+            Content::Set(_) | Content::Hash(_) | Content::Flag(_) | Content::Siblings(_) => None,
         })?;
         let new = Text::new(Bytes::from_static(b"0"));
         let text = text.unwrap_or(&new);

@@ -1,9 +1,12 @@
 //! What a key has, how two copies merge, and how it is read.
 
+use crate::siblings::Siblings;
 use crate::{Refusal, integer};
 use bytes::Bytes;
 use quorate_base::mutant;
-use quorate_crdt::{AwSet, Causal, Crdt, LwwRegister, MvRegister, OrMap, PnCounter};
+use quorate_crdt::{
+    AwSet, Causal, Crdt, DotStore, Flag, LwwRegister, MvRegister, OrMap, PnCounter,
+};
 use quorate_quorum::{HybridStamp, Merge};
 use std::fmt;
 use std::time::Duration;
@@ -15,7 +18,7 @@ pub const MAX_REPLICAS: usize = 7;
 /// merged copies must fit into one entry of a journal, which takes 16 MiB.
 pub const MAX_COLLECTION: usize = (16 << 20) / (MAX_REPLICAS + 1);
 
-/// The value of a key: a text, a set or a hash, and when it expires.
+/// The value of a key: a text, a set, a hash or a flag, and when it expires.
 ///
 /// An [`Operation`](crate::Operation) makes and changes values. All reads get the time of day, because an expired value reads as absent. So does an
 /// empty set or hash. A read of another type than the value's is refused.
@@ -47,6 +50,10 @@ impl fmt::Debug for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.content {
             Content::Text(text) => write!(f, "{:?}", text.read())?,
+            Content::Flag(flag) => write!(f, "{}", flag.is_enabled())?,
+            Content::Siblings(siblings) => {
+                f.debug_list().entries(siblings.register.values()).finish()?
+            }
             Content::Set(set) => f.debug_set().entries(set.iter()).finish()?,
             Content::Hash(hash) => {
                 let fields =
@@ -61,7 +68,7 @@ impl fmt::Debug for Value {
 /// The type of a value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
-    /// A text or a number.
+    /// A text or a number. A flag reads as the text `1` or `0`, and siblings are texts too.
     Text,
     /// A set.
     Set,
@@ -69,12 +76,14 @@ pub enum Kind {
     Hash,
 }
 
-/// Of two contents that are merged, the one with the greater [`Kind`] wins.
+/// Of two contents that are merged, the later variant wins. Replicas compare hashes, which include the number of the variant: add new ones at the end.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Content {
     Text(Text),
     Set(Members),
     Hash(Fields),
+    Flag(Causal<Flag>),
+    Siblings(Siblings),
 }
 
 pub(crate) type Members = Causal<AwSet<Bytes>>;
@@ -109,17 +118,22 @@ impl Value {
 
     /// True if the value expires some time, or has expired.
     pub fn expires(&self) -> bool {
-        self.expires_at().is_some()
+        self.expires_at().is_some() && !(self.as_siblings().is_some() && self.content.is_empty())
     }
 
     /// The text, or the number as a text.
     ///
     /// # Errors
-    /// [`Refusal::WrongType`].
+    /// [`Refusal::WrongType`], or [`Refusal::HasSiblings`] if there are several texts.
     pub fn text(&self, now: Duration) -> Result<Option<Bytes>, Refusal> {
         match &self.content {
             _ if self.kind(now).is_none() => Ok(None),
             Content::Text(text) => Ok(Some(text.read())),
+            Content::Flag(flag) => Ok(Some(if flag.is_enabled() { "1" } else { "0" }.into())),
+            Content::Siblings(siblings) => match &siblings.read()[..] {
+                [text] => Ok(Some(text.clone())),
+                _ => Err(Refusal::HasSiblings),
+            },
             Content::Set(_) | Content::Hash(_) => Err(Refusal::WrongType),
         }
     }
@@ -161,7 +175,9 @@ impl Value {
         match &self.content {
             _ if self.kind(now).is_none() => Ok(None),
             Content::Set(set) => Ok(Some(set)),
-            Content::Text(_) | Content::Hash(_) => Err(Refusal::WrongType),
+            Content::Text(_) | Content::Hash(_) | Content::Flag(_) | Content::Siblings(_) => {
+                Err(Refusal::WrongType)
+            }
         }
     }
 
@@ -169,7 +185,9 @@ impl Value {
         match &self.content {
             _ if self.kind(now).is_none() => Ok(None),
             Content::Hash(hash) => Ok(Some(hash)),
-            Content::Text(_) | Content::Set(_) => Err(Refusal::WrongType),
+            Content::Text(_) | Content::Set(_) | Content::Flag(_) | Content::Siblings(_) => {
+                Err(Refusal::WrongType)
+            }
         }
     }
 
@@ -193,8 +211,14 @@ impl Merge for Value {
             }
             (Content::Set(mine), Content::Set(theirs)) => mine.merge(theirs),
             (Content::Hash(mine), Content::Hash(theirs)) => mine.merge(theirs),
+            (Content::Flag(mine), Content::Flag(theirs)) => mine.merge(theirs),
+            (Content::Siblings(mine), Content::Siblings(theirs)) => {
+                // The rule of a keyspace never changes, so both are the same.
+                mine.rule = mine.rule.max(theirs.rule);
+                mine.register.merge(&theirs.register);
+            }
             (mine, theirs) => {
-                let wins = theirs.kind() > mine.kind();
+                let wins = theirs.rank() > mine.rank();
                 if wins && !mutant!(EVENTUAL_620_EACH_REPLICA_KEEPS_ITS_TYPE) {
                     mine.clone_from(theirs);
                 }
@@ -203,6 +227,10 @@ impl Merge for Value {
     }
 
     fn is_expired(&self, time: Duration) -> bool {
+        // Expired siblings read as absent, but their context still counts: it hides the values that they replaced in other versions.
+        if self.as_siblings().is_some() && !mutant!(EVENTUAL_784_EXPIRY_REVIVES_REPLACED_PUT) {
+            return false;
+        }
         Value::is_expired(self, time) && !mutant!(EVENTUAL_621_ADDITION_REVIVES_EXPIRED_VALUE)
     }
 
@@ -211,6 +239,8 @@ impl Merge for Value {
         const ENTRY: usize = 64;
         match &self.content {
             Content::Text(text) => text.written.len() + ENTRY,
+            Content::Flag(_) => ENTRY,
+            Content::Siblings(siblings) => siblings.size(),
             Content::Set(set) => set.iter().map(|member| member.len() + ENTRY).sum(),
             Content::Hash(hash) => {
                 let texts = |field: &MvRegister<Field>| -> usize {
@@ -225,15 +255,26 @@ impl Merge for Value {
 impl Content {
     pub fn kind(&self) -> Kind {
         match self {
-            Content::Text(_) => Kind::Text,
+            Content::Text(_) | Content::Flag(_) | Content::Siblings(_) => Kind::Text,
             Content::Set(_) => Kind::Set,
             Content::Hash(_) => Kind::Hash,
         }
     }
 
+    fn rank(&self) -> u8 {
+        match self {
+            Content::Text(_) => 0,
+            Content::Set(_) => 1,
+            Content::Hash(_) => 2,
+            Content::Flag(_) => 3,
+            Content::Siblings(_) => 4,
+        }
+    }
+
     pub fn is_empty(&self) -> bool {
         match self {
-            Content::Text(_) => false,
+            Content::Text(_) | Content::Flag(_) => false,
+            Content::Siblings(siblings) => siblings.register.is_empty(),
             Content::Set(set) => set.iter().next().is_none(),
             Content::Hash(hash) => hash.iter().next().is_none(),
         }
@@ -245,6 +286,8 @@ impl Content {
             Content::Text(text) => Content::Text(Text::new(text.written.clone())),
             Content::Set(_) => Content::Set(Members::default()),
             Content::Hash(_) => Content::Hash(Fields::default()),
+            Content::Flag(_) => Content::Flag(Causal::default()),
+            Content::Siblings(siblings) => Content::Siblings(Siblings::new(siblings.rule)),
         }
     }
 }

@@ -134,6 +134,7 @@ impl Clients {
             SerialOperation::Read => "read",
             SerialOperation::Update(_) => "write",
             SerialOperation::UpdateIf { .. } => "cas",
+            SerialOperation::Once { .. } => unreachable!("these clients choose no ids"),
         };
         let (kind, answer) = match outcome {
             SerialOutcome::Unknown => (Kind::Info, Value::Nil),

@@ -1,9 +1,10 @@
 //! What clients do with serial keys.
 
+use crate::siblings::checksum;
 use crate::{Answer, Operation, Refusal, Value};
 use bytes::Bytes;
 use quorate_base::NodeId;
-use quorate_paxos::registers::Change;
+use quorate_paxos::registers::{Change, OperationId};
 use quorate_quorum::{Author, HybridStamp, Merge, Update, Updated};
 use std::time::Duration;
 
@@ -47,6 +48,33 @@ pub enum SerialOperation {
         /// The operation.
         operation: Operation,
     },
+    /// Performs an operation under the id of its caller. A repeat, at any node, changes nothing and gets the first answer.
+    Once {
+        /// The caller, which has one operation at a time, and the time of day of the first attempt in microseconds.
+        id: OperationId,
+        /// The operation, which has no id of its own.
+        operation: Box<SerialOperation>,
+    },
+}
+
+impl SerialOperation {
+    /// How long a caller can repeat an operation. The last repeat must end before a register forgets the id or is erased, which happens after 30 s.
+    pub const REPEATABLE: Duration = Duration::from_secs(15);
+    /// How far an id may be ahead of a node's clock. An id from the far future would make a register forget the operations of all other callers.
+    pub const AHEAD: Duration = Duration::from_secs(5);
+
+    /// The id that the caller chose, if any. The result depends on the key, because a node tells the operations on all keys apart by their ids.
+    pub(crate) fn id(&self, key: &[u8]) -> Option<OperationId> {
+        let SerialOperation::Once { id, .. } = self else { return None };
+        Some(OperationId { client: checksum(id.client, key), ..*id })
+    }
+
+    /// False if the caller's id is too old or too new at this time of day.
+    pub(crate) fn is_timely(&self, time: Duration) -> bool {
+        let SerialOperation::Once { id, .. } = self else { return true };
+        let begun = Duration::from_micros(id.sequence);
+        time <= begun + Self::REPEATABLE && begun <= time + Self::AHEAD
+    }
 }
 
 /// What the client learns.
@@ -58,6 +86,9 @@ pub enum SerialAnswer {
     Answer(Answer),
     /// The key does not have the expected text, so nothing was changed.
     Differs,
+    /// The id of [`SerialOperation::Once`] is out of date, or its caller has sent a later one. This attempt changed nothing, and the outcome of earlier
+    /// attempts is unknown.
+    Forgotten,
 }
 
 /// Serial operations come one after the other, so one name is enough for all that change a value.
@@ -83,14 +114,17 @@ impl SerialChange {
 impl Change for SerialChange {
     type Value = Value;
     type Answer = SerialAnswer;
-    /// One minute: the sequences are microseconds.
-    const MEMORY: u64 = 60_000_000;
+    /// 30 s: the sequences are microseconds.
+    const MEMORY: u64 = 30_000_000;
 
     fn apply(&self, value: &mut Option<Value>) -> SerialAnswer {
         // An expired value is absent, and so is an empty set.
         value.take_if(|value| value.kind(self.time).is_none());
         match &self.operation {
             SerialOperation::Read => SerialAnswer::Value(value.clone()),
+            SerialOperation::Once { operation, .. } => {
+                SerialChange { operation: (**operation).clone(), time: self.time }.apply(value)
+            }
             SerialOperation::Update(operation) => {
                 SerialAnswer::Answer(self.update(operation, value))
             }

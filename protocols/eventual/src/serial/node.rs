@@ -107,10 +107,11 @@ pub enum SerialMessage {
 /// An operation of a local client that has not ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Asked {
-    id: u64,
+    /// The host's names for the request and for its repeats.
+    ids: Vec<u64>,
     key: Bytes,
-    /// The number of its client id among the unfinished operations on this key.
-    slot: u32,
+    /// The number of its client id among the unfinished operations on this key; `None` if the caller chose the id.
+    slot: Option<u32>,
     change: SerialChange,
     proposer: NodeId,
     /// When to ask the next proposer, or to end.
@@ -127,8 +128,8 @@ pub struct Serial<S = Memory<SerialChange>> {
     /// The client ids in use for each key. A register remembers the last operation of each client id, so there should be few.
     slots: BTreeSet<(Bytes, u32)>,
     wakes: BTreeSet<(Instant, OperationId)>,
-    /// Operations of other nodes.
-    serving: BTreeMap<OperationId, NodeId>,
+    /// Operations of other nodes: the nodes that wait, and whether the caller chose the id.
+    serving: BTreeMap<OperationId, (BTreeSet<NodeId>, bool)>,
     /// Replicas that did not carry out an operation in time, and have not sent a message since.
     silent: BTreeSet<NodeId>,
     /// The sequence of the last operation.
@@ -195,18 +196,36 @@ impl<S: Storage<SerialChange>> Serial<S> {
         out: &mut Out<Self>,
     ) {
         let time = self.config.origin + now.since(Instant(0));
+        if !operation.is_timely(time) {
+            return out
+                .event(SerialEvent { id, outcome: SerialOutcome::Done(SerialAnswer::Forgotten) });
+        }
+        let (operation_id, slot) = match operation.id(&key) {
+            Some(chosen) => (chosen, None),
+            None => {
+                let (new, slot) = self.new_id(&key, time);
+                (new, Some(slot))
+            }
+        };
+        if let Some(asked) = self.asked.get_mut(&operation_id) {
+            return asked.ids.push(id);
+        }
+        let change = SerialChange { operation, time };
+        let ends = now + self.config.timeout;
+        let proposer = self.config.id;
+        let asked = Asked { ids: vec![id], key, slot, change, proposer, wakes: ends, ends };
+        self.asked.insert(operation_id, asked);
+        self.propose(operation_id, now, out);
+    }
+
+    /// An id for an operation whose caller chose none, and the slot that the id takes.
+    fn new_id(&mut self, key: &Bytes, time: Duration) -> (OperationId, u32) {
         let is_free = |slot: &u32| !self.slots.contains(&(key.clone(), *slot));
         let slot = (0..).find(is_free).expect("fewer operations than numbers");
         self.slots.insert((key.clone(), slot));
         self.sequence = (time.as_micros() as u64).max(self.sequence + 1);
         let client = Dice::new(self.config.run.0 ^ u64::from(slot)).next_u64();
-        let operation_id = OperationId { client, sequence: self.sequence };
-        let change = SerialChange { operation, time };
-        let ends = now + self.config.timeout;
-        let proposer = self.config.id;
-        let asked = Asked { id, key, slot, change, proposer, wakes: ends, ends };
-        self.asked.insert(operation_id, asked);
-        self.propose(operation_id, now, out);
+        (OperationId { client, sequence: self.sequence }, slot)
     }
 
     /// The replica that should propose the operations on a key: the first one that is not silent.
@@ -256,18 +275,21 @@ impl<S: Storage<SerialChange>> Serial<S> {
             },
         );
         for (id, outcome) in finished {
+            let (waiting, is_chosen) = self.serving.remove(&id).unwrap_or_default();
+            let is_chosen =
+                is_chosen || self.asked.get(&id).is_some_and(|asked| asked.slot.is_none());
             let outcome = match outcome {
                 Outcome::Done(answer) => {
                     self.silent.remove(&self.config.id);
                     SerialOutcome::Done(answer)
                 }
+                Outcome::Superseded if is_chosen => SerialOutcome::Done(SerialAnswer::Forgotten),
                 Outcome::Superseded | Outcome::Unknown => SerialOutcome::Unknown,
             };
-            if let Some(to) = self.serving.remove(&id) {
-                out.send(to, SerialMessage::Proposed { id, outcome });
-            } else {
-                self.finish(id, outcome, out);
+            for to in waiting {
+                out.send(to, SerialMessage::Proposed { id, outcome: outcome.clone() });
             }
+            self.finish(id, outcome, out);
         }
     }
 
@@ -275,8 +297,12 @@ impl<S: Storage<SerialChange>> Serial<S> {
         // An operation that had two proposers ends twice.
         let Some(asked) = self.asked.remove(&id) else { return };
         self.wakes.remove(&(asked.wakes, id));
-        self.slots.remove(&(asked.key, asked.slot));
-        out.event(SerialEvent { id: asked.id, outcome });
+        if let Some(slot) = asked.slot {
+            self.slots.remove(&(asked.key, slot));
+        }
+        for (outcome, id) in std::iter::repeat_n(outcome, asked.ids.len()).zip(asked.ids) {
+            out.event(SerialEvent { id, outcome });
+        }
     }
 
     fn receive(&mut self, from: NodeId, message: SerialMessage, now: Instant, out: &mut Out<Self>) {
@@ -289,7 +315,9 @@ impl<S: Storage<SerialChange>> Serial<S> {
                 self.register(Input::Received { from, message }, now, out);
             }
             SerialMessage::Propose { key, id, change } => {
-                self.serving.insert(id, from);
+                let (waiting, is_chosen) = self.serving.entry(id).or_default();
+                waiting.insert(from);
+                *is_chosen = matches!(change.operation, SerialOperation::Once { .. });
                 self.register(Input::Request(Request::Change { key, id, change }), now, out);
             }
             SerialMessage::Proposed { id, outcome } => self.finish(id, outcome, out),

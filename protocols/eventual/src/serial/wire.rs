@@ -60,6 +60,7 @@ pub(crate) fn put_answer(answer: &SerialAnswer, into: &mut Vec<u8>) {
             Bytes::from(answer.encode()).write_to(into);
         }
         SerialAnswer::Differs => into.push(2),
+        SerialAnswer::Forgotten => into.push(3),
     }
 }
 
@@ -68,7 +69,8 @@ pub(crate) fn answer(from: &mut Input<'_>) -> Result<SerialAnswer, DecodeError> 
         0 => Ok(SerialAnswer::Value(value(from)?)),
         1 => Ok(SerialAnswer::Answer(Answer::decode(&Bytes::read_from(from)?)?)),
         2 => Ok(SerialAnswer::Differs),
-        other => Err(unknown(other, 0..=2)),
+        3 => Ok(SerialAnswer::Forgotten),
+        other => Err(unknown(other, 0..=3)),
     }
 }
 
@@ -100,6 +102,11 @@ pub(crate) fn put_operation(operation: &SerialOperation, into: &mut Vec<u8>) {
         SerialOperation::Read => (0, None),
         SerialOperation::Update(update) => (1, Some(update)),
         SerialOperation::UpdateIf { operation, .. } => (2, Some(operation)),
+        SerialOperation::Once { id, operation } => {
+            into.push(3);
+            put_id(*id, into);
+            return put_operation(operation, into);
+        }
     };
     into.push(kind);
     if let SerialOperation::UpdateIf { expected, .. } = operation {
@@ -109,8 +116,18 @@ pub(crate) fn put_operation(operation: &SerialOperation, into: &mut Vec<u8>) {
 }
 
 pub(crate) fn operation(from: &mut Input<'_>) -> Result<SerialOperation, DecodeError> {
-    let update = |from: &mut Input<'_>| Operation::decode(&Bytes::read_from(from)?);
     match from.take(1)?[0] {
+        3 => {
+            let (id, kind) = (operation_id(from)?, from.take(1)?[0]);
+            Ok(SerialOperation::Once { id, operation: Box::new(operation_without_id(kind, from)?) })
+        }
+        kind => operation_without_id(kind, from),
+    }
+}
+
+fn operation_without_id(kind: u8, from: &mut Input<'_>) -> Result<SerialOperation, DecodeError> {
+    let update = |from: &mut Input<'_>| Operation::decode(&Bytes::read_from(from)?);
+    match kind {
         0 => Ok(SerialOperation::Read),
         1 => Ok(SerialOperation::Update(update(from)?)),
         2 => {

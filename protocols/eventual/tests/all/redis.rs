@@ -107,6 +107,9 @@ fn millis(at: Duration) -> String {
 fn command(key: &str, operation: &Operation, answer: &Answer) -> Vec<Bytes> {
     let with = |text: String, rest: &[Bytes]| [&words(&text)[..], rest].concat();
     match operation {
+        Operation::SetFlag(_) | Operation::Ruled { .. } => {
+            unreachable!("Redis has no such command")
+        }
         Operation::Put { text, expiry, only_if, returns_old } => {
             let expiry = match expiry {
                 Expiry::Never => String::new(),

@@ -7,6 +7,7 @@
 //! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
 
 mod journal;
+mod rule;
 mod sweep;
 mod sync;
 mod thread;
@@ -17,6 +18,7 @@ pub use quorate_eventual::{
     SerialOperation, Value,
 };
 pub use quorate_quorum::KeyState;
+pub use rule::{Context, MAX_SIBLINGS, OperationId, Rule, rule_of};
 pub(crate) use thread::Thread;
 
 use crate::{Failure, Host};
@@ -264,6 +266,8 @@ pub struct Eventual {
     quorums: (usize, usize),
     /// All requests are for serial keys.
     is_serial: bool,
+    /// The rule for concurrent puts; `None` lets the last writer win.
+    rule: Option<Rule>,
 }
 
 /// The time of day.
@@ -287,7 +291,7 @@ impl Host {
             false => groups.call(group),
         };
         let quorums = (keyspace.read_quorum(), keyspace.write_quorum());
-        Some(Eventual { groups, group: found, quorums, is_serial: false })
+        Some(Eventual { groups, group: found, quorums, is_serial: false, rule: rule_of(keyspace) })
     }
 }
 
@@ -344,6 +348,7 @@ impl Eventual {
         }
         let answers = quorums.0.unwrap_or(self.quorums.0);
         let acks = quorums.1.unwrap_or(self.quorums.1);
+        let operation = operation.under(self.rule);
         self.begin(hashed(key), Ask::Update { operation, answers, acks })
     }
 

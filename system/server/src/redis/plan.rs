@@ -74,6 +74,8 @@ fn returns_value(operation: &Operation) -> bool {
         | Operation::AddDecimal(_)
         | Operation::GetAndExpire(_)
         | Operation::PopMembers { .. }
+        | Operation::SetFlag(_)
+        | Operation::Ruled { .. }
         | Operation::AddToField { .. }
         | Operation::AddDecimalToField { .. } => true,
         Operation::Delete

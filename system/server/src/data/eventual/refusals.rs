@@ -1,7 +1,7 @@
 //! The errors of `quorate.v1.Data` that depend on the kind of the keyspace.
 
 use crate::errors::short;
-use quorate_host::eventual::Refusal;
+use quorate_host::eventual::{MAX_SIBLINGS, Refusal};
 use tonic::Status;
 
 /// What an eventual keyspace does not offer, and what to use instead.
@@ -36,7 +36,7 @@ pub fn too_few(keyspace: &str, needed: u32, all: u32) -> Status {
 /// An update without a change.
 pub fn empty_change() -> Status {
     Status::invalid_argument(
-        "quorate: the update changes nothing: set one of add, add_members, remove_members, put_fields, remove_fields, add_to_field and \
+        "quorate: the update changes nothing: set one of add, add_members, remove_members, put_fields, remove_fields, add_to_field, set_flag and \
          expire_after_ms",
     )
 }
@@ -51,6 +51,16 @@ pub fn refused(key: &[u8], refusal: Refusal) -> Status {
         Refusal::TooLong => "would have more than 8 MiB: use several keys",
         Refusal::TooLarge => {
             "has no room for that: a set or hash may take 2 MiB, with 64 bytes for each entry"
+        }
+        Refusal::HasSiblings => "has several values: get them, and put one with their context",
+        Refusal::TooManySiblings => &format!(
+            "has no room for another sibling: it takes {MAX_SIBLINGS} concurrent values, of 2 MiB together; get the key, and put one value with the new context"
+        ),
+        Refusal::RuleNeedsInteger => {
+            "is in a keyspace that merges numbers: the value must be an integer of 64 bits, such as 42 or -7"
+        }
+        Refusal::RuleNeedsList => {
+            "is in a keyspace that merges lists: the value must be a text like a,b,c, without empty elements, and no JSON"
         }
         Refusal::NotADecimal
         | Refusal::FieldNotADecimal

@@ -48,7 +48,9 @@ impl Open {
             SerialAnswer::Answer(Answer::Refused(refusal)) => Err(refused(key, refusal)),
             SerialAnswer::Answer(answer) => Ok((answer, self.served_by_majority())),
             SerialAnswer::Differs => Err(errors::condition_failed(key, differs)),
-            other @ SerialAnswer::Value(_) => Err(errors::mismatch(&other)),
+            other @ (SerialAnswer::Value(_) | SerialAnswer::Forgotten) => {
+                Err(errors::mismatch(&other))
+            }
         }
     }
 
@@ -114,7 +116,9 @@ impl Open {
         let update = match &serial {
             SerialOperation::Update(update)
             | SerialOperation::UpdateIf { operation: update, .. } => update,
-            SerialOperation::Read => return Err(errors::empty_operation()),
+            SerialOperation::Read | SerialOperation::Once { .. } => {
+                return Err(errors::empty_operation());
+            }
         };
         self.check_rights(known, &key, update)?;
         let kind = match update {
