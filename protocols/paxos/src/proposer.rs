@@ -93,6 +93,11 @@ impl<V> Proposer<V> {
         self.value = Some(value);
     }
 
+    /// The nodes that have voted in the running phase.
+    pub(crate) fn voters(&self) -> &BTreeSet<NodeId> {
+        if self.value.is_some() { &self.acceptances } else { &self.promises }
+    }
+
     /// The number of nodes that have accepted.
     pub fn acceptances(&self) -> usize {
         self.acceptances.len()

@@ -4,8 +4,8 @@ use crate::message::{Change, Event, Key, Message, Outcome, Place, Refusal, Token
 use crate::{KeyState, Node, Storage, Update};
 use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
 use quorate_clock::HybridStamp;
+use quorate_ring::Owners;
 use std::collections::BTreeSet;
-use std::iter::repeat;
 
 /// Why a state is written.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -23,21 +23,23 @@ pub(crate) enum Purpose<A> {
 /// A write under way.
 #[derive(Clone, Debug)]
 pub(crate) struct Writing<V: Update> {
-    id: u64,
-    key: Key,
-    state: KeyState<V>,
+    pub(crate) id: u64,
+    pub(crate) key: Key,
+    pub(crate) state: KeyState<V>,
     purpose: Purpose<V::Answer>,
     /// It replaces what was there before, so its stamp must become the highest one.
     replaces: bool,
-    place: Place,
+    pub(crate) place: Place,
     /// The number of replicas that must have the version.
     needed: usize,
     /// What this node says as a replica that has merged the state already, and the write after which it says so.
     merged_here: Option<(HybridStamp, Ticket)>,
+    /// The operation changed nothing, so it waits for the disk of this node only.
+    pub(crate) is_local: bool,
     /// The replicas that have it on disk.
-    has: BTreeSet<NodeId>,
+    pub(crate) has: BTreeSet<NodeId>,
     /// The client has no answer yet.
-    is_open: bool,
+    pub(crate) is_open: bool,
     pub(crate) deadline: Instant,
 }
 
@@ -59,21 +61,26 @@ impl<V: Update> Writing<V> {
             place,
             needed,
             merged_here: None,
+            is_local: false,
             has: BTreeSet::new(),
             is_open: true,
             deadline,
         }
     }
 
-    /// Tells the client how it ended.
-    fn tell<S: Storage<V>>(&self, out: &mut Out<Node<V, S>>) {
+    /// The replicas that have not acknowledged the write.
+    pub(crate) fn missing(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.place.replicas.iter().copied().filter(|node| !self.has.contains(node))
+    }
+
+    /// Tells the client whether enough replicas have the write.
+    fn tell<S: Storage<V>>(&self, is_enough: bool, out: &mut Out<Node<V, S>>) {
         if self.purpose != Purpose::Expire {
-            Node::finish(self.id, self.outcome(), out);
+            Node::finish(self.id, self.outcome(is_enough), out);
         }
     }
 
-    fn outcome(&self) -> Outcome<V> {
-        let is_enough = self.has.len() >= self.needed;
+    fn outcome(&self, is_enough: bool) -> Outcome<V> {
         match &self.purpose {
             Purpose::Settle if is_enough || !mutant!(QUORUM_603_REPAIR_FAILS_READ) => {
                 Outcome::Found { state: Some(self.state.clone()), settled: is_enough }
@@ -101,14 +108,14 @@ pub(crate) enum Goal<V: Update> {
 /// A read under way.
 #[derive(Clone, Debug)]
 pub(crate) struct Reading<V: Update> {
-    id: u64,
-    key: Key,
-    place: Place,
+    pub(crate) id: u64,
+    pub(crate) key: Key,
+    pub(crate) place: Place,
     needed: usize,
     goal: Goal<V>,
     /// The answers, in the order of their arrival.
-    found: Vec<(NodeId, Option<KeyState<V>>)>,
-    is_open: bool,
+    pub(crate) found: Vec<(NodeId, Option<KeyState<V>>)>,
+    pub(crate) is_open: bool,
     pub(crate) deadline: Instant,
 }
 
@@ -122,11 +129,6 @@ impl<V: Update> Reading<V> {
         deadline: Instant,
     ) -> Reading<V> {
         Reading { id, key, place, needed, goal, found: Vec::new(), is_open: true, deadline }
-    }
-
-    /// True while the client has no answer.
-    pub(crate) fn is_open(&self) -> bool {
-        self.is_open
     }
 
     pub(crate) fn is_open_for(&self, key: &Key) -> bool {
@@ -147,12 +149,12 @@ impl<V: Update> Reading<V> {
 /// Why this place cannot give so many answers.
 pub(crate) fn refusal(place: &Place, needed: usize) -> Option<Refusal> {
     let replicas = place.replicas.len();
-    if needed == 0 || needed > replicas {
+    if needed == 0 || replicas == 0 || needed > replicas && needed != Owners::MAJORITY {
         return Some(Refusal::Quorum { needed, replicas });
     }
-    let mut seen = BTreeSet::new();
-    let twice = place.replicas.iter().chain(&place.others).find(|node| !seen.insert(**node));
-    twice.map(|node| Refusal::Twice(*node))
+    let nodes = || place.replicas.iter().chain(&place.others);
+    let twice = nodes().enumerate().find(|(at, node)| nodes().take(*at).any(|it| it == *node));
+    twice.map(|(_, node)| Refusal::Twice(*node))
 }
 
 impl<V: Update, S: Storage<V>> Node<V, S> {
@@ -204,7 +206,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             Ok(stamp) => stamp,
             Err(error) => return Self::refuse(id, Refusal::Clock(error), out),
         };
-        let (state, answer) = KeyState::update(known.as_ref(), operation, self.run(), stamp, time);
+        let (state, answer) =
+            KeyState::update(known.as_ref(), operation, self.actor(), stamp, time);
         let place = match (&state, &known) {
             (Some(_), _) => place,
             (None, None) => {
@@ -213,14 +216,14 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             // Nothing changes. But the answer tells what this replica has, which must be on its disk.
             (None, Some(_)) => Place { replicas: vec![self.config.id], others: Vec::new() },
         };
-        let acks = acks.min(place.replicas.len());
+        let is_local = state.is_none();
         let state = state.or_else(|| known.clone()).expect("one of them is there");
         let replaces = state.newest() == stamp && state.parts().0.is_some();
         // The next operation on this replica must see this one.
         let merged = self.replica.merge_into(key.clone(), (known_since, known), &state, out);
         let what = (state, Purpose::Update(answer), replaces);
         let writing = Writing::new(id, key, what, place, acks, deadline);
-        self.write(Writing { merged_here: Some(merged), ..writing }, out);
+        self.begin_write(Writing { merged_here: Some(merged), is_local, ..writing }, out);
     }
 
     /// Writes the deletion of an expired value. Nobody waits for it.
@@ -240,6 +243,10 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         if let Some(refusal) = refusal(&writing.place, writing.needed) {
             return Self::refuse(writing.id, refusal, out);
         }
+        self.begin_write(writing, out);
+    }
+
+    pub(crate) fn begin_write(&mut self, writing: Writing<V>, out: &mut Out<Self>) {
         let token = self.token();
         self.writes.insert(token, writing);
         self.store_everywhere(token, out);
@@ -250,8 +257,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let merged_here = writing.merged_here.take();
         let (key, state) = (writing.key.clone(), writing.state.clone());
         let is_new = writing.replaces;
-        let replicas = writing.place.replicas.iter().filter(|node| !writing.has.contains(node));
-        for to in replicas.copied().collect::<Vec<_>>() {
+        for to in writing.missing().collect::<Vec<_>>() {
             if let Some((stamp, after)) = merged_here.filter(|_| to == self.config.id) {
                 self.send(after, to, Message::Stored { token, stamp }, out);
                 continue;
@@ -292,13 +298,16 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         }
         let Some(writing) = self.writes.get_mut(&token) else { return };
         writing.has.insert(from);
-        let (has, all) = (writing.has.len(), writing.place.replicas.len());
-        if writing.is_open && has >= writing.needed {
+        let owners = writing.place.owners(self.layout.as_ref(), &writing.key);
+        let has = |node| writing.has.contains(&node);
+        if writing.is_open && (writing.is_local || owners.is_quorum(writing.needed, has)) {
             writing.is_open = false;
-            writing.tell(out);
+            writing.tell(true, out);
         }
-        if has == all {
-            self.writes.remove(&token);
+        let is_over =
+            !writing.is_open && writing.missing().all(|node| self.suspects.contains(&node));
+        if is_over && let Some(writing) = self.writes.remove(&token) {
+            self.leave_hints(&writing, out);
         }
     }
 
@@ -388,7 +397,9 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         }
         reading.found.push((from, state));
         let is_complete = reading.found.len() == reading.place.replicas.len();
-        if reading.is_open && reading.found.len() >= reading.needed {
+        let owners = reading.place.owners(self.layout.as_ref(), &reading.key);
+        let has_answered = |node| reading.found.iter().any(|(from, _)| *from == node);
+        if reading.is_open && owners.is_quorum(reading.needed, has_answered) {
             self.answer(token, now, out);
         }
         if is_complete && let Some(reading) = self.reads.remove(&token) {
@@ -405,7 +416,12 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let same = reading.found.iter().filter(|(_, state)| *state == newest);
         let has: BTreeSet<NodeId> = same.map(|(node, _)| *node).collect();
         // So many replicas that every later read asks one of them.
-        let needed = place.replicas.len() + 1 - reading.needed;
+        let needed = match reading.needed {
+            Owners::MAJORITY => Owners::MAJORITY,
+            answers => place.replicas.len() + 1 - answers,
+        };
+        let owners = place.owners(self.layout.as_ref(), &key);
+        let is_settled = owners.is_quorum(needed, |node| has.contains(&node));
         match (goal, newest) {
             (Goal::Update(operation, acks), newest) => {
                 if let Some(newest) = newest {
@@ -413,7 +429,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
                 }
                 self.update((id, key), &operation, (place, acks), now, out);
             }
-            (Goal::Settle, Some(state)) if has.len() < needed => {
+            (Goal::Settle, Some(state)) if !is_settled => {
                 let what = (state, Purpose::Settle, false);
                 let settling = Writing::new(id, key, what, place, needed, self.deadline(now));
                 self.reads.remove(&token);
@@ -421,7 +437,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             }
             (_, state) => {
                 // Nothing is older than no state.
-                let settled = state.is_none() || has.len() >= needed;
+                let settled = state.is_none() || is_settled;
                 Self::finish(id, Outcome::Found { state, settled }, out);
             }
         }
@@ -444,15 +460,9 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         while let Some(entry) = self.writes.first_entry().filter(|e| e.get().deadline <= now) {
             let writing = entry.remove();
             if writing.is_open {
-                writing.tell(out);
+                writing.tell(mutant!(QUORUM_616_HINT_COUNTS_AS_REPLICA), out);
             }
-            let missing = writing.place.replicas.iter().filter(|node| !writing.has.contains(node));
-            // Without other nodes, the coordinator keeps the hints.
-            let keepers = writing.place.others.iter().copied().chain(repeat(self.config.id));
-            for (owner, to) in missing.copied().zip(keepers).filter(|(owner, to)| owner != to) {
-                let (key, state) = (writing.key.clone(), writing.state.clone());
-                self.send(Ticket(0), to, Message::Hint { owner, key, state }, out);
-            }
+            self.leave_hints(&writing, out);
         }
         while let Some(entry) = self.reads.first_entry().filter(|e| e.get().deadline <= now) {
             let reading = entry.remove();

@@ -1,9 +1,11 @@
 //! Hints: states that this node keeps for replicas that missed them (hinted hand-off).
 
+use crate::coordinator::Writing;
 use crate::message::{Event, Key, Message, Token, Write};
 use crate::{Config, KeyState, Merge, Node, Storage, Update};
 use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat;
 use std::time::Duration;
 
 /// The hints of a node. Each replica gets one at a time, so a dead one costs one message now and then.
@@ -91,7 +93,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let known = self.hints.kept.get(&(owner, key.clone()));
         let mut merged = known.cloned().unwrap_or_else(|| state.clone());
         merged.merge(&state);
-        if known == Some(&merged) {
+        if known == Some(&merged) || !self.may_keep_hint(owner, &key) {
             return;
         }
         // This message may be so late that the key was deleted meanwhile, and its tombstone collected.
@@ -104,6 +106,23 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         self.replica.write(Write::Hint(owner, key.clone(), merged.clone()), out);
         self.hints.insert(owner, key, merged);
         self.hints.retry_at.get_or_insert(now + self.config.hint_retry);
+    }
+
+    /// Names the nodes that a failure detector suspects. An acknowledged write does not wait for them, but leaves its hints at once. Hints for a node that is
+    /// no longer suspected are delivered at once.
+    pub fn suspect(&mut self, suspects: &BTreeSet<NodeId>, out: &mut Out<Self>) {
+        let before = std::mem::replace(&mut self.suspects, suspects.clone());
+        before.difference(suspects).for_each(|owner| self.deliver(*owner, out));
+    }
+
+    /// Leaves a hint for each replica that has not acknowledged a write.
+    pub(crate) fn leave_hints(&mut self, writing: &Writing<V>, out: &mut Out<Self>) {
+        // Without other nodes, the coordinator keeps the hints.
+        let keepers = writing.place.others.iter().copied().chain(repeat(self.config.id));
+        for (owner, to) in writing.missing().zip(keepers).filter(|(owner, to)| owner != to) {
+            let (key, state) = (writing.key.clone(), writing.state.clone());
+            self.send(Ticket(0), to, Message::Hint { owner, key, state }, out);
+        }
     }
 
     /// Sends the first hint of a replica.

@@ -47,6 +47,12 @@
 //!    or as a hint may send it again with the replica's *voucher*, which changes whenever a tombstone goes. The deletion would have replaced the
 //!    sender's version before that. A coordinator that has its write in memory only writes it again above the floor.
 //!
+//! # Moves
+//!
+//! A host that moves keys between nodes gives each node a `Layout` of `quorate-ring` ([`Node::adopt`]), and delivers only messages that were sent under the
+//! same layout. While a key moves, a request needs its quorum among the current replicas and among the next ones. The host copies the keys
+//! ([`Node::merge_copy`]), deletes them from former replicas ([`Node::discard`]), and asks for no collection until both are done.
+//!
 //! # What the host does
 //!
 //! It chooses the nodes of each key ([`Place`]), and asks for collections and comparisons. It may keep the keys on disk ([`Storage`]). It gives each start a new `run` ([`Node::start`]). Until a node
@@ -98,6 +104,7 @@ mod coordinator;
 mod hints;
 mod merkle;
 mod message;
+mod moves;
 #[doc(hidden)]
 pub mod mutants;
 mod node;
@@ -115,5 +122,6 @@ pub use message::{
 pub use node::{Config, Node};
 pub use quorate_base::NodeId;
 pub use quorate_clock::HybridStamp;
+pub use replica::Usage;
 pub use storage::{Memory, Storage};
-pub use version::{Author, KeyState, Merge, Update, Updated, Version};
+pub use version::{Author, Digest, KeyState, Merge, Update, Updated, Version};

@@ -4,13 +4,14 @@ use crate::coordinator::{Goal, Reading, Writing, refusal};
 use crate::hints::Hints;
 use crate::merkle::Session;
 use crate::message::{Event, Key, KeyRange, Message, Refusal, Request, Token, Write};
-use crate::replica::Replica;
+use crate::replica::{Replica, Usage};
 use crate::storage::{Memory, Storage};
 use crate::tombstones::{Burial, BuriedLater};
 use crate::{KeyState, Update};
 use quorate_base::{Input, Instant, NodeId, Out, Protocol, Ticket, mutant};
 use quorate_clock::{HybridClock, HybridStamp};
-use std::collections::{BTreeMap, VecDeque};
+use quorate_ring::Layout;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// The settings of a node.
@@ -87,6 +88,10 @@ pub struct Node<V: Update, S = Memory<V>> {
     pub(crate) vouchers: BTreeMap<NodeId, Token>,
     /// When the next keys are counted for comparisons, until all of them are.
     counts_at: Option<Instant>,
+    /// See [`Node::adopt`].
+    pub(crate) layout: Option<Layout>,
+    /// See [`Node::suspect`].
+    pub(crate) suspects: BTreeSet<NodeId>,
 }
 
 impl<V: Update, S: Storage<V>> Node<V, S> {
@@ -137,6 +142,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             sessions: BTreeMap::new(),
             vouchers: BTreeMap::new(),
             counts_at: None,
+            layout: None,
+            suspects: BTreeSet::new(),
             config,
         };
         let known = known.into_iter().map(|write| (write, true));
@@ -187,8 +194,14 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         self.config.id
     }
 
-    pub(crate) fn run(&self) -> NodeId {
-        self.run
+    /// The keys that this node has as a replica. The numbers are too small until the node has counted its keys after a start.
+    pub fn usage(&self) -> Usage {
+        self.replica.usage
+    }
+
+    /// The name of this node in the values that it updates. A node that gave a key away has forgotten its own updates, so each layout gets a new name.
+    pub(crate) fn actor(&self) -> NodeId {
+        NodeId(self.run.0.wrapping_add(self.layout.as_ref().map_or(0, |layout| layout.epoch << 32)))
     }
 
     /// The number of operations that this node coordinates at the moment. Those whose clients have their answer count too, until all replicas
@@ -245,7 +258,10 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
                 if let Some(refusal) = refusal(&place, acks) {
                     return Self::refuse(id, refusal, out);
                 }
-                if answers == 1 {
+                let owners = place.owners(self.layout.as_ref(), &key);
+                if refusal(&place, answers).is_none()
+                    && owners.is_quorum(answers, |node| node == self.config.id)
+                {
                     return self.update((id, key), &operation, (place, acks), now, out);
                 }
                 let goal = Goal::Update(operation, acks);
@@ -329,7 +345,8 @@ impl<V: Update, S: Storage<V>> Protocol for Node<V, S> {
                 self.continue_comparisons(now, out);
                 if self.counts_at.is_some_and(|at| at <= now) {
                     let is_done = self.replica.count(COUNTED_AT_ONCE);
-                    self.counts_at = (!is_done).then_some(now + self.config.pace);
+                    self.counts_at =
+                        (!is_done).then_some(now + self.config.pace.max(Duration::from_micros(1)));
                 }
             }
         }
@@ -341,6 +358,9 @@ impl<V: Update, S: Storage<V>> Protocol for Node<V, S> {
     }
 
     fn next_timeout(&self) -> Option<Instant> {
+        if !self.own.is_empty() {
+            return Some(Instant(0)); // left by `adopt`
+        }
         let write = self.writes.first_key_value().map(|(_, writing)| writing.deadline);
         let read = self.reads.first_key_value().map(|(_, reading)| reading.deadline);
         let burial = self.burials.first_key_value().map(|(_, burial)| burial.deadline);

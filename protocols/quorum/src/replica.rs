@@ -16,6 +16,35 @@ const MESSAGE_BYTES: usize = 4 << 20;
 /// The number of parts into which a comparison divides a range.
 const PARTS: usize = 16;
 
+/// The amount of data in some keys, without tombstones.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Usage {
+    /// The number of keys.
+    pub keys: u64,
+    /// The bytes of keys and values.
+    pub bytes: u64,
+}
+
+impl Usage {
+    fn of<V: Update>(key: &Key, state: Option<&KeyState<V>>) -> Usage {
+        let usage =
+            |state: &KeyState<V>| Usage { keys: 1, bytes: (key.len() + state.size()) as u64 };
+        state.filter(|state| !state.is_tombstone()).map(usage).unwrap_or_default()
+    }
+
+    /// Both amounts together.
+    pub fn plus(self, other: Usage) -> Usage {
+        Usage { keys: self.keys + other.keys, bytes: self.bytes + other.bytes }
+    }
+
+    fn minus(self, other: Usage) -> Usage {
+        Usage {
+            keys: self.keys.saturating_sub(other.keys),
+            bytes: self.bytes.saturating_sub(other.bytes),
+        }
+    }
+}
+
 /// See the module's documentation.
 #[derive(Clone, Debug)]
 pub(crate) struct Replica<V, S> {
@@ -25,6 +54,8 @@ pub(crate) struct Replica<V, S> {
     /// The newest state of each key that they change, with its write. `None` for a key that is gone.
     changed: BTreeMap<Key, (Ticket, Option<KeyState<V>>)>,
     tree: Tree,
+    /// The keys that the tree has counted.
+    pub(crate) usage: Usage,
     /// A key that the replica does not have may have been deleted up to this stamp.
     floor: HybridStamp,
     /// Changes whenever a tombstone goes, and with each start. A sender that names the current one has the state still.
@@ -34,7 +65,15 @@ pub(crate) struct Replica<V, S> {
 impl<V: Update, S: Storage<V>> Replica<V, S> {
     pub(crate) fn new(storage: S, floor: HybridStamp, voucher: Token) -> Replica<V, S> {
         let (pending, changed) = (VecDeque::new(), BTreeMap::new());
-        Replica { storage, pending, changed, tree: Tree::default(), floor, voucher }
+        Replica {
+            storage,
+            pending,
+            changed,
+            tree: Tree::default(),
+            usage: Usage::default(),
+            floor,
+            voucher,
+        }
     }
 
     /// Applies a write of the journal, which is durable, unless the storage has it already.
@@ -106,7 +145,7 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
     }
 
     /// Changes the state of a key, whose old state is `known`.
-    fn set(
+    pub(crate) fn set(
         &mut self,
         key: Key,
         known: Option<&KeyState<V>>,
@@ -116,6 +155,8 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         if let Some(leaf) = self.tree.leaf(&key) {
             leaf.subtract(known.map_or(Sum::default(), |known| sum(&key, known)));
             leaf.add(new.as_ref().map_or(Sum::default(), |new| sum(&key, new)));
+            self.usage =
+                self.usage.plus(Usage::of(&key, new.as_ref())).minus(Usage::of(&key, known));
         }
         let write = match &new {
             Some(state) => Write::State(key.clone(), state.clone()),
@@ -241,15 +282,16 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
     pub(crate) fn count(&mut self, most: usize) -> bool {
         let Some(unread) = self.tree.unread().cloned() else { return true };
         let mut states = self.within(&KeyRange { start: unread, end: None });
-        let counted: Vec<(Key, Sum)> = states
+        let counted: Vec<(Key, Sum, Usage)> = states
             .by_ref()
             .take(most)
-            .map(|(key, state)| (key.clone(), sum(&key, &state)))
+            .map(|(key, state)| (key.clone(), sum(&key, &state), Usage::of(&key, Some(&state))))
             .collect();
         let next = states.next().map(|(key, _)| key);
         drop(states);
         self.tree.read_up_to(next);
-        for (key, sum) in counted {
+        for (key, sum, usage) in counted {
+            self.usage = self.usage.plus(usage);
             self.tree.leaf(&key).expect("the key is counted").add(sum);
         }
         self.tree.unread().is_none()

@@ -1,6 +1,6 @@
 //! Collection of tombstones, by proof.
 
-use crate::coordinator::{Reading, refusal};
+use crate::coordinator::refusal;
 use crate::message::{Key, Message, Outcome, Place, Refusal, Token, Write};
 use crate::{KeyState, Node, Storage, Update};
 use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
@@ -101,7 +101,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
 
     /// Answers the questions whose reads have ended.
     pub(crate) fn answer_burials(&mut self, out: &mut Out<Self>) {
-        let is_over = |token: &Token| !self.reads.get(token).is_some_and(Reading::is_open);
+        let is_over = |token: &Token| !self.reads.get(token).is_some_and(|read| read.is_open);
         let answers = self.buried_later.extract_if(.., |later| {
             later.reads.iter().all(is_over) || mutant!(QUORUM_612_READ_SPANS_COLLECTION)
         });

@@ -366,10 +366,11 @@ impl<V: Debug> Debug for KeyState<V> {
 }
 
 /// A hash that is the same on all machines (FNV-1a, with a last step that spreads its bits). It finds differences, but stops no attacker.
-pub(crate) struct Digest(u64);
+pub struct Digest(u64);
 
 impl Digest {
-    pub(crate) fn of(value: &impl Hash) -> u64 {
+    /// The hash of a value.
+    pub fn of(value: &impl Hash) -> u64 {
         let mut digest = Digest(0xcbf2_9ce4_8422_2325);
         value.hash(&mut digest);
         digest.finish()

@@ -12,6 +12,11 @@ use std::sync::Arc;
 /// The number of partitions.
 pub const PARTITIONS: usize = 256;
 
+/// A key behind its hash of four bytes. Stored in this form, each partition is one range of keys.
+pub fn hashed(key: &[u8]) -> Vec<u8> {
+    [&Position::of(key).0.to_be_bytes()[..], key].concat()
+}
+
 /// The partition of a key that begins with its hash.
 pub fn partition(hashed_key: &[u8]) -> u8 {
     hashed_key.first().copied().unwrap_or_default()

@@ -65,7 +65,7 @@ mod ring;
 
 pub use bounded::BoundedLoad;
 pub use error::RingError;
-pub use layout::{Assignment, Layout, Owners, PARTITIONS, Phase, partition};
+pub use layout::{Assignment, Layout, Owners, PARTITIONS, Phase, hashed, partition};
 pub use moves::Move;
 pub use position::Position;
 pub use quorate_base::NodeId;

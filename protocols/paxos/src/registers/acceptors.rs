@@ -108,7 +108,26 @@ impl<C: Change, S: Storage<C>> Acceptors<C, S> {
         true
     }
 
-    fn write(
+    /// Stores a state that another acceptor has accepted, unless this acceptor has a newer one. Its promise stays.
+    pub fn merge_copy(
+        &mut self,
+        key: Bytes,
+        (at, register): (Ballot, Register<C>),
+        out: &mut Out<Registers<C, S>>,
+    ) {
+        let known = self.get(&key);
+        if known.as_ref().and_then(Acceptor::accepted).is_some_and(|(known, _)| *known >= at) {
+            return;
+        }
+        let promised = known.as_ref().map_or(self.floor, Acceptor::promised);
+        let acceptor = Some(Acceptor::restore(promised, Some((at, register.clone()))));
+        if known.is_none() && promised > at {
+            self.write(Write::Promised(key.clone(), promised), acceptor.clone(), out);
+        }
+        self.write(Write::Accepted(key, at, register), acceptor, out);
+    }
+
+    pub fn write(
         &mut self,
         write: Write<C>,
         state: Option<State<C>>,

@@ -24,6 +24,8 @@
 //! 6. *An acceptor never forgets a promise.* Before it forgets a register, it raises its floor: the ballot that it has promised for all
 //!    registers that it does not know. So a late message of an old proposer is refused. The paper numbers the proposers' ages for this
 //!    purpose; one floor per acceptor does the same with less state.
+//! 7. *A register moves to other acceptors through joint quorums* ([`Registers::adopt`]). During a move, each phase needs a majority of the current
+//!    acceptors and a majority of the next ones. The move ends when each next acceptor has copied the newest state of the current ones.
 //!
 //! # Left out, and what that costs
 //!
@@ -40,6 +42,7 @@
 mod acceptors;
 mod change;
 mod message;
+mod moves;
 mod node;
 mod storage;
 

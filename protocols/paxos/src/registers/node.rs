@@ -9,6 +9,7 @@ use crate::loopback::Loopback;
 use crate::{Acceptor, Ballot, Config, Proposer};
 use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId, Out, Protocol, Ticket, mutant};
+use quorate_ring::Layout;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Duration;
@@ -42,18 +43,20 @@ const HELD: usize = 1 << 16;
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Registers<C: Change, S = Memory<C>> {
-    config: Config,
-    acceptors: Acceptors<C, S>,
+    pub(super) config: Config,
+    pub(super) acceptors: Acceptors<C, S>,
     /// The registers on which this node works as a proposer.
-    active: BTreeMap<Bytes, Work<C>>,
+    pub(super) active: BTreeMap<Bytes, Work<C>>,
     /// The ballots of finished attempts whose promises still hold, as far as this node knows. Its acceptors have their results.
-    held: BTreeMap<Bytes, Ballot>,
+    pub(super) held: BTreeMap<Bytes, Ballot>,
     /// The greatest ballot that this node knows.
-    seen: Ballot,
+    pub(super) seen: Ballot,
     loopback: Loopback<Message<C>>,
     dice: Dice,
     /// How long the node tries to carry out an operation.
     patience: Duration,
+    /// The acceptors of each register, if they are not the members of the configuration.
+    pub(super) layout: Option<Layout>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -66,14 +69,14 @@ struct Operation<C> {
 
 /// What this node does as the proposer of one register.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Work<C: Change> {
+pub(super) struct Work<C: Change> {
     /// All operations that wait or run, oldest first.
     operations: VecDeque<Operation<C>>,
     /// The answers to the first of them, if the running attempt succeeds.
     answers: Vec<Outcome<C::Answer>>,
     /// The attempt only wants to erase the register.
     erases: bool,
-    proposer: Option<Proposer<Register<C>>>,
+    pub(super) proposer: Option<Proposer<Register<C>>>,
     failures: u32,
     /// When the next attempt begins, if this one has not succeeded.
     deadline: Instant,
@@ -105,6 +108,7 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
             loopback: Loopback::default(),
             dice,
             patience: Duration::MAX,
+            layout: None,
         }
     }
 
@@ -187,7 +191,7 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
         // again after a crash.
         let prepare = Message::Prepare { key: key.clone(), ballot };
         self.receive(now, self.config.id(), prepare.clone(), out);
-        self.broadcast(out.last_ticket(), &prepare, out);
+        self.broadcast(key, out.last_ticket(), &prepare, out);
     }
 
     fn receive(&mut self, now: Instant, from: NodeId, message: Message<C>, out: &mut Out<Self>) {
@@ -210,8 +214,9 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
             Message::Promise { key, ballot, accepted } => {
                 let proposer = self.active.get_mut(&key).and_then(|work| work.proposer.as_mut());
                 let Some(proposer) = proposer else { return };
-                if proposer.promise(from, ballot, accepted) >= self.config.quorum() {
-                    let register = proposer.found().cloned().unwrap_or_default();
+                if proposer.promise(from, ballot, accepted) > 0 && self.has_quorum(&key, false) {
+                    let found = self.active[&key].proposer.as_ref().and_then(Proposer::found);
+                    let register = found.cloned().unwrap_or_default();
                     self.propose(&key, register, out);
                 }
             }
@@ -256,9 +261,8 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
         if mutant!(PAXOS_465_READ_WITHOUT_ACCEPT) && before.value() == register.value() {
             return self.finish(key, out);
         }
-        let (key, erases) = (key.clone(), work.erases);
-        let accept = Message::Accept { key, ballot, register, erases };
-        self.broadcast(Ticket(0), &accept, out);
+        let accept = Message::Accept { key: key.clone(), ballot, register, erases: work.erases };
+        self.broadcast(key, Ticket(0), &accept, out);
         self.loopback.send_after(Ticket(0), accept);
     }
 
@@ -293,7 +297,7 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
         let Some(proposer) = &mut work.proposer else { return };
         let count = proposer.accepted(from, ballot);
         let erases = work.erases && !mutant!(PAXOS_468_ERASED_AFTER_A_QUORUM);
-        if count < if erases { self.config.size() } else { self.config.quorum() } {
+        if count == 0 || !self.has_quorum(key, erases) {
             return;
         }
         self.finish(key, out);
@@ -312,7 +316,7 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
         }
         work.failures = 0;
         if std::mem::take(&mut work.erases) {
-            self.broadcast(Ticket(0), &Message::Erase { key: key.clone(), ballot }, out);
+            self.broadcast(key, Ticket(0), &Message::Erase { key: key.clone(), ballot }, out);
             self.erase(key, ballot, out);
             out.event(Event::Erased(key.clone()));
         } else {
@@ -383,10 +387,6 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
         }
     }
 
-    fn broadcast(&mut self, ticket: Ticket, message: &Message<C>, out: &mut Out<Self>) {
-        self.config.peers().for_each(|peer| out.send_after(ticket, peer, message.clone()));
-    }
-
     fn reply(&mut self, ticket: Ticket, to: NodeId, message: Message<C>, out: &mut Out<Self>) {
         if to == self.config.id() {
             self.loopback.send_after(ticket, message);
@@ -404,7 +404,9 @@ impl<C: Change, S: Storage<C>> Protocol for Registers<C, S> {
 
     fn step(&mut self, now: Instant, input: Input<Self>, out: &mut Out<Self>) {
         match input {
-            Input::Received { from, message } if self.config.is_peer(from) => {
+            Input::Received { from, message }
+                if self.layout.is_some() || self.config.is_peer(from) =>
+            {
                 self.receive(now, from, message, out);
             }
             Input::Received { .. } => {}

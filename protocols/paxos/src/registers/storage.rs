@@ -63,7 +63,10 @@ impl<C: Change> Storage<C> for Memory<C> {
         let kept = match write {
             Write::Promised(key, ballot) => all.entry(key.clone()).or_default().prepare(*ballot),
             Write::Accepted(key, at, register) => {
-                all.entry(key.clone()).or_default().accept(*at, register.clone())
+                let acceptor = all.entry(key.clone()).or_default();
+                // A state that was copied from another acceptor may be below the promise.
+                *acceptor = Acceptor::restore(acceptor.promised(), Some((*at, register.clone())));
+                Ok(())
             }
             // The node has it in memory itself.
             Write::Floor(_) => Ok(()),
