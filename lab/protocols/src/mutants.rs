@@ -28,6 +28,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_quorum::mutants::ALL,
         quorate_eventual::mutants::ALL,
         quorate_eventual::mutants::serial::ALL,
+        quorate_eventual::mutants::moves::ALL,
     ];
     let mut all: Vec<_> = crates.into_iter().flatten().collect();
     all.sort_by_key(|mutant| mutant.id);

@@ -3,6 +3,7 @@
 use crate::broadcast::BroadcastLab;
 use crate::causal::CausalLab;
 use crate::commit::{script::Script as Committing, simulation as committing};
+use crate::eventual::EventualLab;
 use crate::paxos::decree::{DecreeStory, DecreeWorkload};
 use crate::paxos::log::{LogStory, LogWorkload};
 use crate::paxos::registers::{RegisterStory, RegisterWorkload};
@@ -53,6 +54,7 @@ pub const ALL: &[Entry] = &[
     entry("causal", "causal", 4, 630..650),
     entry("quorum", "quorum", 4, 600..620),
     entry("serial", "eventual", 3, 710..715),
+    entry("eventual", "eventual/moves", 6, 720..740),
 ];
 
 /// What is done with a protocol's workload, whose type only this module knows.
@@ -92,6 +94,7 @@ impl Entry {
             "pbft" => visitor.visit::<PbftStory>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
+            "eventual" => visitor.visit::<EventualLab>(),
             other => panic!("{other} is no protocol of this list"),
         }
     }
@@ -116,6 +119,7 @@ impl Entry {
             "pbft" => visitor.visit::<ByzantineNode<Member>>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
+            "eventual" => visitor.visit::<EventualLab>(),
             other => panic!("{other} is no protocol of this list"),
         }
     }

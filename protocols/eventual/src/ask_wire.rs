@@ -1,13 +1,13 @@
-//! The bytes of questions that nodes without a copy pass on, and of the answers. A change here needs a new version of the format.
+//! The bytes of questions between nodes, and of the answers. A change here needs a new version of the format.
 
-use crate::ask::{Ask, Question, Told};
+use crate::ask::{Ask, Limit, Question, Status, Told};
 use crate::serial::{answer, operation, put_answer, put_operation};
 use crate::wire::{complete, put_state, state, unknown};
-use crate::{Answer, Operation};
+use crate::{Answer, Operation, Page};
 use bytes::Bytes;
 use quorate_base::NodeId;
 use quorate_crdt::{Binary, DecodeError, Input, write_list};
-use quorate_quorum::Refusal;
+use quorate_quorum::{Refusal, Usage};
 
 /// The first bytes of these messages.
 pub(crate) const ASK: u8 = 20;
@@ -38,6 +38,16 @@ pub(crate) fn encode_question(question: &Question) -> Vec<u8> {
             (*most as u64).write_to(into);
             is_serial.write_to(into);
         }
+        Ask::Page { end, is_serial, unless } => {
+            into.push(4);
+            end.write_to(into);
+            is_serial.write_to(into);
+            unless.write_to(into);
+        }
+        Ask::Status { begins_sync } => {
+            into.push(5);
+            begins_sync.write_to(into);
+        }
     }
     bytes
 }
@@ -55,7 +65,13 @@ pub(crate) fn decode_question(bytes: &Bytes) -> Result<Question, DecodeError> {
         }
         2 => Ask::Serial(operation(from)?),
         3 => Ask::Scan { most: from.number()?, is_serial: bool::read_from(from)? },
-        other => return Err(unknown(other, 3)),
+        4 => Ask::Page {
+            end: Option::read_from(from)?,
+            is_serial: bool::read_from(from)?,
+            unless: Option::read_from(from)?,
+        },
+        5 => Ask::Status { begins_sync: bool::read_from(from)? },
+        other => return Err(unknown(other, 5)),
     };
     complete(from, Question { id, key, ask })
 }
@@ -93,6 +109,34 @@ pub(crate) fn encode_answer(id: u64, told: &Told) -> Vec<u8> {
             put_refusal(refusal, into);
         }
         Told::Unknown => into.push(6),
+        Told::ContinueAt(key) => {
+            into.push(7);
+            key.write_to(into);
+        }
+        Told::Page(page) => {
+            into.push(8);
+            write_list(page.records.iter(), into, |(key, record), into| {
+                key.write_to(into);
+                record.write_to(into);
+            });
+            page.rest.write_to(into);
+        }
+        Told::Status(Status { usage, is_synced, unreachable }) => {
+            into.push(9);
+            usage.keys.write_to(into);
+            usage.bytes.write_to(into);
+            is_synced.write_to(into);
+            unreachable.map(|node| node.0).write_to(into);
+        }
+        Told::Moved => into.push(10),
+        Told::Full(Limit::Keys(limit)) => {
+            into.push(11);
+            limit.write_to(into);
+        }
+        Told::Full(Limit::Bytes(limit)) => {
+            into.push(12);
+            limit.write_to(into);
+        }
     }
     bytes
 }
@@ -110,7 +154,20 @@ pub(crate) fn decode_answer(bytes: &Bytes) -> Result<(u64, Told), DecodeError> {
         4 => Told::OtherSort { is_serial: bool::read_from(from)? },
         5 => Told::Refused(refusal(from)?),
         6 => Told::Unknown,
-        other => return Err(unknown(other, 6)),
+        7 => Told::ContinueAt(Bytes::read_from(from)?),
+        8 => Told::Page(Page {
+            records: from.list(|from| Ok((Bytes::read_from(from)?, Bytes::read_from(from)?)))?,
+            rest: Option::read_from(from)?,
+        }),
+        9 => Told::Status(Status {
+            usage: Usage { keys: u64::read_from(from)?, bytes: u64::read_from(from)? },
+            is_synced: bool::read_from(from)?,
+            unreachable: Option::read_from(from)?.map(NodeId),
+        }),
+        10 => Told::Moved,
+        11 => Told::Full(Limit::Keys(u64::read_from(from)?)),
+        12 => Told::Full(Limit::Bytes(u64::read_from(from)?)),
+        other => return Err(unknown(other, 12)),
     };
     complete(from, (id, told))
 }

@@ -1,7 +1,8 @@
 //! What an eventual keyspace stores: texts, counters, sets and hashes that any replica can change, and the operations of Redis on them.
 //!
 //! `quorate-quorum` replicates the versions of each key ([`KeyState`]), and this crate is the [`Value`] in them. A replica performs an [`Operation`] on
-//! what it has, and sends the other replicas what changed. [`Replica`] is the whole node, with its keys on disk, and a node without a copy is a [`Caller`].
+//! what it has, and sends the other replicas what changed. A [`Node`] is all that one member runs for a keyspace: it routes questions to the owners
+//! of their keys, and has a [`Replica`] if it owns keys itself.
 //!
 //! # Two sorts of keys
 //!
@@ -38,6 +39,18 @@
 //! 5. *An empty set or hash is absent.* It remembers which additions were removed. A value of another type replaces it.
 //! 6. *An operation on a key that is absent here may still write.* Another replica may have a value that this one has not received. So `DEL` always leaves
 //!    a tombstone, and `SADD` of a known member adds it again.
+//!
+//! # Moves
+//!
+//! A `Layout` of `quorate-ring` names the owners of each partition of the keys. One authority, the catalogue, numbers the layouts with *epochs*.
+//!
+//! 1. *Replicas work together only within one epoch.* Each message carries its epoch. A replica stores a new layout in its journal, and never returns to an
+//!    older one. Two nodes with different epochs exchange their layouts, and repeat their unanswered requests.
+//! 2. *While a partition moves, each request needs its quorum twice*: among the current owners and among the next ones.
+//! 3. *Each next owner copies from all current owners* that are not lost, with tombstones and with the registers of serial keys. An owner answers only when the
+//!    layout is on its disk. So the copy has every write of earlier epochs.
+//! 4. *Former owners delete their keys* in the epoch after that.
+//! 5. *No tombstone is collected until they have.* An old version on a former owner could otherwise return with a later move.
 //!
 //! # What is left out, and what that costs
 //!
@@ -84,18 +97,20 @@
 
 mod ask;
 mod ask_wire;
-mod caller;
-mod catch_up;
 mod change;
 mod codec;
 mod decimal;
 mod flag;
 mod hash;
 mod integer;
+mod message;
 #[doc(hidden)]
 pub mod mutants;
+mod node;
 mod operation;
+mod page;
 mod replica;
+mod router;
 mod serial;
 mod set;
 mod siblings;
@@ -104,15 +119,17 @@ mod text;
 mod value;
 mod wire;
 
-pub use ask::{Ask, Question, Told};
+pub use ask::{Ask, Limit, Question, Status, Told};
 pub use bytes::Bytes;
-pub use caller::Caller;
+pub use message::{Body, Event, Message, Request};
+pub use node::Node;
 pub use operation::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Refusal};
+pub use page::{Page, export, import};
 pub use quorate_base::NodeId;
 pub use quorate_crdt::DecodeError;
 pub use quorate_paxos::registers::OperationId;
 pub use quorate_quorum::{HybridStamp, KeyState, Merge};
-pub use replica::{Event, Message, Replica, Request, Start};
+pub use replica::{Replica, Start, Upkeep};
 pub use serial::{
     Serial, SerialAnswer, SerialChange, SerialConfig, SerialEvent, SerialMessage, SerialOperation,
     SerialOutcome, SerialRequest,

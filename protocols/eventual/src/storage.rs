@@ -9,7 +9,9 @@ use quorate_engine::{Engine, EngineError, EngineRead};
 use quorate_paxos::registers::{self, Register};
 use quorate_paxos::{Acceptor, Ballot};
 use quorate_quorum::{Key, KeyRange, KeyState, Storage, Write};
+use quorate_ring::Layout;
 use std::cell::{Cell, RefCell, RefMut};
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 // The first byte of each key in the engine.
@@ -21,6 +23,12 @@ const REGISTER: u8 = 4;
 /// The newest promise for a serial key.
 const PROMISE: u8 = 5;
 const BALLOT_FLOOR: u8 = 6;
+const LAYOUT: u8 = 7;
+
+/// The first byte of a journal entry with the state of a serial key.
+pub(crate) const ACCEPTED_ENTRY: u8 = 7;
+/// The first byte of a journal entry with a layout.
+const LAYOUT_ENTRY: u8 = 10;
 
 /// Reads the state of a plain key in a published view.
 ///
@@ -83,6 +91,30 @@ pub fn read_all<'a>(
     Box::new(registers.map(move |pair| pair.map(|(key, register)| (key, state(register)))))
 }
 
+/// The undecoded records of the serial or the plain keys of a range.
+pub(crate) fn records<'a>(
+    view: &'a impl EngineRead,
+    range: &KeyRange,
+    is_serial: bool,
+) -> impl Iterator<Item = Result<(Bytes, Bytes), EngineError>> + 'a {
+    within(view, if is_serial { REGISTER } else { STATE }, range)
+}
+
+/// The first keys of a range of which anything is stored, each with `true` if it is serial.
+pub(crate) fn first_keys(
+    view: &impl EngineRead,
+    range: &KeyRange,
+    most: usize,
+) -> Result<Vec<(Bytes, bool)>, EngineError> {
+    let mut keys = BTreeSet::new();
+    for kind in [STATE, REGISTER, PROMISE] {
+        for pair in within(view, kind, range).take(most) {
+            keys.insert((pair?.0, kind != STATE));
+        }
+    }
+    Ok(keys.into_iter().take(most).collect())
+}
+
 /// The pairs of one kind in a range, without the first byte of their keys.
 fn within<'a>(
     view: &'a impl EngineRead,
@@ -109,6 +141,53 @@ fn readable<T>(read: Result<T, DecodeError>) -> Result<T, EngineError> {
     read.map_err(|error| EngineError(format!("a key of an eventual keyspace: {error}")))
 }
 
+/// The journal entry that stores a layout.
+pub(crate) fn layout_entry(layout: &Layout) -> Vec<u8> {
+    prefixed(LAYOUT_ENTRY, &layout.encode())
+}
+
+/// Applies an entry of the journal to an engine.
+pub(crate) fn apply(engine: &mut impl Engine, entry: &Bytes) -> Result<(), DecodeError> {
+    let from = &mut Input::shared(entry);
+    match from.take(1)?[0] {
+        1 => {
+            let (key, state) = (Bytes::read_from(from)?, Bytes::read_from(from)?);
+            engine.put(&prefixed(STATE, &key), &state);
+        }
+        2 => {
+            let owner = u64::from_le_bytes(from.take(8)?.try_into().expect("eight bytes"));
+            let (key, state) = (Bytes::read_from(from)?, Bytes::read_from(from)?);
+            engine.put(&hint(owner, &key), &state);
+        }
+        3 => {
+            let owner = u64::from_le_bytes(from.take(8)?.try_into().expect("eight bytes"));
+            engine.delete(&hint(owner, &Bytes::read_from(from)?));
+        }
+        4 => engine.put(&[FLOOR], from.take(from.remaining())?),
+        5 => engine.delete(&prefixed(STATE, &Bytes::read_from(from)?)),
+        6 => {
+            let key = Bytes::read_from(from)?;
+            engine.put(&prefixed(PROMISE, &key), from.take(from.remaining())?);
+        }
+        ACCEPTED_ENTRY => {
+            let key = Bytes::read_from(from)?;
+            engine.put(&prefixed(REGISTER, &key), from.take(from.remaining())?);
+        }
+        8 => engine.put(&[BALLOT_FLOOR], from.take(from.remaining())?),
+        9 => {
+            let key = Bytes::read_from(from)?;
+            engine.delete(&prefixed(REGISTER, &key));
+            engine.delete(&prefixed(PROMISE, &key));
+        }
+        LAYOUT_ENTRY => engine.put(&[LAYOUT], from.take(from.remaining())?),
+        other => {
+            let (found, expected) = (vec![other], (1..=LAYOUT_ENTRY).collect());
+            return Err(DecodeError::OtherType { found, expected });
+        }
+    }
+    Ok(())
+}
+
 /// The engine of a replica. The mark of each batch is the number of the last entry of the journal in it.
 pub struct Store<E: Engine> {
     engine: RefCell<E>,
@@ -127,42 +206,7 @@ impl<E: Engine> Store<E> {
 
     /// Applies the next entry of the journal, which is durable.
     pub(crate) fn apply(&self, entry: &Bytes) -> Result<(), DecodeError> {
-        let (mut engine, from) = (self.engine.borrow_mut(), &mut Input::shared(entry));
-        match from.take(1)?[0] {
-            1 => {
-                let (key, state) = (Bytes::read_from(from)?, Bytes::read_from(from)?);
-                engine.put(&prefixed(STATE, &key), &state);
-            }
-            2 => {
-                let owner = u64::from_le_bytes(from.take(8)?.try_into().expect("eight bytes"));
-                let (key, state) = (Bytes::read_from(from)?, Bytes::read_from(from)?);
-                engine.put(&hint(owner, &key), &state);
-            }
-            3 => {
-                let owner = u64::from_le_bytes(from.take(8)?.try_into().expect("eight bytes"));
-                engine.delete(&hint(owner, &Bytes::read_from(from)?));
-            }
-            4 => engine.put(&[FLOOR], from.take(from.remaining())?),
-            5 => engine.delete(&prefixed(STATE, &Bytes::read_from(from)?)),
-            6 => {
-                let key = Bytes::read_from(from)?;
-                engine.put(&prefixed(PROMISE, &key), from.take(from.remaining())?);
-            }
-            7 => {
-                let key = Bytes::read_from(from)?;
-                engine.put(&prefixed(REGISTER, &key), from.take(from.remaining())?);
-            }
-            8 => engine.put(&[BALLOT_FLOOR], from.take(from.remaining())?),
-            9 => {
-                let key = Bytes::read_from(from)?;
-                engine.delete(&prefixed(REGISTER, &key));
-                engine.delete(&prefixed(PROMISE, &key));
-            }
-            other => {
-                let (found, expected) = (vec![other], (1..=9).collect());
-                return Err(DecodeError::OtherType { found, expected });
-            }
-        }
+        apply(&mut *self.engine.borrow_mut(), entry)?;
         self.applied.set(self.applied.get() + 1);
         Ok(())
     }
@@ -197,6 +241,13 @@ impl<E: Engine> Store<E> {
         readable(floor.map_or(Ok(Ballot::ZERO), |bytes| read_ballot(&bytes)))
     }
 
+    /// The layout that the replica adopted last.
+    pub(crate) fn layout(&self) -> Result<Option<Layout>, EngineError> {
+        let decode =
+            |bytes: Bytes| readable(Layout::decode(&bytes).ok_or(DecodeError::NotCanonical));
+        self.view().get(&[LAYOUT])?.map(decode).transpose()
+    }
+
     /// True if the replica has serial keys.
     pub(crate) fn has_serial_keys(&self) -> bool {
         self.view().range(&[REGISTER], Some(&[REGISTER + 1])).next().is_some()
@@ -222,7 +273,8 @@ impl<E: Engine> Store<E> {
         self.failure.borrow().clone()
     }
 
-    fn checked<T>(&self, result: Result<T, EngineError>) -> Option<T> {
+    /// Remembers an error as the [failure](Store::failure).
+    pub(crate) fn checked<T>(&self, result: Result<T, EngineError>) -> Option<T> {
         result.map_err(|error| self.failure.borrow_mut().get_or_insert(error).clone()).ok()
     }
 }

@@ -4,11 +4,12 @@
 use quorate_base::{Batch, Dice, Input, Instant, Protocol, Turn};
 use quorate_engine::{Engine, MemEngine};
 use quorate_eventual::*;
-use quorate_quorum::{Config, KeyRange, Memory, Node, Place, Write};
+use quorate_quorum::{Config, KeyRange, Memory, Usage, Write};
+use quorate_ring::{Assignment, Layout};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-type Stored = Replica<MemEngine>;
+type Stored = Node<MemEngine>;
 
 fn operation(dice: &mut Dice) -> Operation {
     let word = |dice: &mut Dice| Bytes::from(format!("w{}", dice.below(4)));
@@ -29,16 +30,23 @@ fn config() -> Config {
     Config { timeout: Duration::from_millis(1), ..Config::new(NodeId(1)) }
 }
 
-fn start(
-    run: u64,
-    engine: MemEngine,
-    applied: u64,
-    tail: Vec<Bytes>,
-    now: Instant,
-) -> Turn<Stored> {
-    let (config, run, dice) = (config(), NodeId(run), Dice::new(run));
-    let start = Start { config, replicas: vec![NodeId(1)], run, engine, applied, tail, dice };
-    Turn::new(Replica::start(start, now).expect("a readable engine"))
+fn on(nodes: u64) -> Layout {
+    Layout::new(Assignment::everywhere((1..=nodes).map(NodeId)))
+}
+
+fn start(run: u64, nodes: u64, engine: MemEngine, tail: Vec<Bytes>, now: Instant) -> Turn<Stored> {
+    let (applied, dice, upkeep) = (engine.published(), Dice::new(run), Upkeep::default());
+    let start = Start { config: config(), upkeep, engine, applied, tail, dice };
+    let node = Node::new(NodeId(1), NodeId(run), Duration::ZERO, on(nodes));
+    Turn::new(node.with_replica(start, now).expect("a readable engine"))
+}
+
+fn replica(turn: &Turn<Stored>) -> &Replica<MemEngine> {
+    turn.protocol().replica().expect("it was started with one")
+}
+
+fn question(key: impl Into<Bytes>, ask: Ask) -> Input<Stored> {
+    Input::Request(Request::Ask(Question { id: 2, key: key.into(), ask }))
 }
 
 /// Runs a turn, and makes its writes durable. Everything that is written and sent is added to the lists.
@@ -62,10 +70,10 @@ fn absorb(
 }
 
 /// The plain keys and hints of the journal in memory.
-fn in_memory(journal: &[Bytes], now: Instant) -> Node<Value> {
+fn in_memory(journal: &[Bytes], now: Instant) -> quorate_quorum::Node<Value> {
     let is_plain = |entry: &&Bytes| entry[0] <= 5;
     let plain: Vec<Write<Value>> = journal.iter().filter(is_plain).map(read_write).collect();
-    Node::start(config(), NodeId(8), Memory::default(), plain, now)
+    quorate_quorum::Node::start(config(), NodeId(8), Memory::default(), plain, now)
 }
 
 fn read_write(entry: &Bytes) -> Write<Value> {
@@ -78,57 +86,50 @@ fn read_write(entry: &Bytes) -> Write<Value> {
 fn an_engine_has_the_same_keys_as_the_memory_after_each_crash() {
     let mut dice = Dice::new(16);
     let (mut hints, mut crashes) = (0, 0);
-    for _ in 0..20 {
+    // A single node carries out serial operations. Of two nodes the second is down, so there are hints.
+    for nodes in [1, 2].repeat(10) {
         let mut now = Instant::from_millis(10_000);
         let mut journal = Vec::new();
-        let mut turn = start(7, MemEngine::with_manual_sync(), 0, Vec::new(), now);
+        let mut turn = start(7, nodes, MemEngine::with_manual_sync(), Vec::new(), now);
         let mut sums = BTreeMap::new();
         for run in 0..100 {
             now = now + Duration::from_millis(2);
             let (key, operation) =
                 (Bytes::from(format!("k{}", dice.below(5))), operation(&mut dice));
-            // The second replica is down, so there are hints, too.
-            let place = Place { replicas: vec![NodeId(1), NodeId(2)], others: Vec::new() };
-            let request = quorate_quorum::Request::Update {
-                id: 1,
-                key,
-                operation,
-                place,
-                answers: 1,
-                acks: 1,
-            };
-            let request = Input::Request(Request::Plain(request));
+            let request = question(key, Ask::Update { operation, answers: 1, acks: 1 });
             absorb(&mut turn, now, request, &mut journal);
             absorb(&mut turn, now + Duration::from_millis(1), Input::Timeout, &mut journal);
 
-            let key = Bytes::from(format!("s{}", dice.below(3)));
-            let ask = Ask::Serial(SerialOperation::Update(Operation::Add(1)));
-            let question = Question { id: 2, key: key.clone(), ask };
-            let request = Input::Request(Request::Ask(question));
-            let events = absorb(&mut turn, now, request, &mut journal);
-            let sum = sums.entry(key).or_insert(0);
-            *sum += 1;
-            let told = Told::Serial(SerialAnswer::Answer(Answer::Number(*sum)));
-            assert_eq!(events, [Event::Told { id: 2, told }]);
+            if nodes == 1 {
+                let key = Bytes::from(format!("s{}", dice.below(3)));
+                let ask = Ask::Serial(SerialOperation::Update(Operation::Add(1)));
+                let question = Question { id: 2, key: key.clone(), ask };
+                let request = Input::Request(Request::Ask(question));
+                let events = absorb(&mut turn, now, request, &mut journal);
+                let sum = sums.entry(key).or_insert(0);
+                *sum += 1;
+                let told = Told::Serial(SerialAnswer::Answer(Answer::Number(*sum)));
+                assert_eq!(events, [Event::Told { id: 2, told }]);
+            }
 
             if dice.below(4) == 0 {
-                turn.protocol().store().engine().request_sync();
+                replica(&turn).store().engine().request_sync();
             }
             if dice.below(4) == 0 {
-                turn.protocol().store().engine().finish_sync();
+                replica(&turn).store().engine().finish_sync();
             }
             if dice.below(20) == 0 {
-                let engine = turn.protocol().store().engine().clone().crash(&mut dice);
+                let engine = replica(&turn).store().engine().clone().crash(&mut dice);
                 let applied = engine.published();
                 let tail = journal[applied as usize..].to_vec();
-                turn = start(100 + run, engine, applied, tail, now);
+                turn = start(100 + run, nodes, engine, tail, now);
                 crashes += 1;
             }
             let memory = in_memory(&journal, now);
-            assert!(turn.protocol().plain().states().eq(memory.states()));
-            assert!(turn.protocol().plain().hints().eq(memory.hints()));
+            assert!(replica(&turn).plain().states().eq(memory.states()));
+            assert!(replica(&turn).plain().hints().eq(memory.hints()));
             hints += memory.hints().count();
-            let (view, all) = (turn.protocol().store().view(), KeyRange::default());
+            let (view, all) = (replica(&turn).store().view(), KeyRange::default());
             let stored: Vec<_> = read_range(&view, &all).map(Result::unwrap).collect();
             assert_eq!(stored, memory.states().collect::<Vec<_>>());
         }
@@ -139,7 +140,7 @@ fn an_engine_has_the_same_keys_as_the_memory_after_each_crash() {
 #[test]
 fn a_key_is_plain_or_serial_until_it_is_deleted() {
     let now = Instant::from_millis(10_000);
-    let mut turn = start(7, MemEngine::new(), 0, Vec::new(), now);
+    let mut turn = start(7, 1, MemEngine::new(), Vec::new(), now);
     let mut ask = |is_serial, operation| {
         let ask = match is_serial {
             true => Ask::Serial(SerialOperation::Update(operation)),
@@ -194,8 +195,8 @@ where
 #[test]
 fn a_node_without_a_copy_passes_questions_on() {
     let now = Instant::from_millis(10_000);
-    let mut replica = start(7, MemEngine::new(), 0, Vec::new(), now);
-    let mut caller = Turn::new(Caller::new(vec![NodeId(1)]));
+    let mut replica = start(7, 1, MemEngine::new(), Vec::new(), now);
+    let mut caller = Turn::new(Stored::new(NodeId(9), NodeId(9), Duration::ZERO, on(1)));
     let mut ask = |key: &'static str, ask| {
         let question = Question { id: 5, key: key.into(), ask };
         let request = Input::Request(Request::Ask(question));
@@ -246,12 +247,12 @@ fn a_replica_that_was_away_gets_the_serial_keys_that_it_missed() {
     let mut nodes = [1, 2, 3].map(|id| {
         let (config, run) = (Config::new(NodeId(id)), NodeId(70 + id));
         let (engine, tail, dice) = (MemEngine::new(), Vec::new(), Dice::new(id));
-        let replicas = [1, 2, 3].map(NodeId).to_vec();
-        let start = Start { config, replicas, run, engine, applied: 0, tail, dice };
-        Turn::new(Replica::start(start, now).expect("an empty engine"))
+        let start = Start { config, upkeep: Upkeep::default(), engine, applied: 0, tail, dice };
+        let node = Node::new(NodeId(id), run, Duration::ZERO, Layout { epoch: 1, ..on(3) });
+        Turn::new(node.with_replica(start, now).expect("an empty engine"))
     });
     let keys = |node: &Turn<Stored>| {
-        let view = node.protocol().store().view();
+        let view = replica(node).store().view();
         let pairs = read_all(&view, &KeyRange::default(), true).map(Result::unwrap);
         pairs.filter(|(_, state)| !state.is_tombstone()).map(|(key, _)| key).collect::<Vec<_>>()
     };
@@ -266,7 +267,7 @@ fn a_replica_that_was_away_gets_the_serial_keys_that_it_missed() {
         }
     }
     assert_eq!((keys(&nodes[0]).len(), keys(&nodes[2]).len()), (700, 0));
-    settle(&mut nodes, false, now, (2, Input::Request(Request::CatchUp)));
+
     for _ in 0..50 {
         now = now + Duration::from_millis(100);
         for at in 0..3 {
@@ -274,5 +275,27 @@ fn a_replica_that_was_away_gets_the_serial_keys_that_it_missed() {
         }
     }
     assert_eq!(keys(&nodes[2]), keys(&nodes[0]));
-    assert_eq!(nodes[2].next_timeout(), None, "it asks no further");
+    assert!(replica(&nodes[2]).status().is_synced, "it asks no further");
+}
+
+#[test]
+fn a_full_keyspace_takes_only_what_frees_space() {
+    let now = Instant::from_millis(10_000);
+    let mut turn = start(7, 1, MemEngine::new(), Vec::new(), now);
+    let mut update = |limits, key: &'static str, operation| {
+        absorb(&mut turn, now, Input::Request(Request::Limits(limits)), &mut Vec::new());
+        let ask = question(key, Ask::Update { operation, answers: 1, acks: 1 });
+        match absorb(&mut turn, now, ask, &mut Vec::new())[..] {
+            [Event::Told { told: Told::Full(limit), .. }] => Err(limit),
+            [Event::Told { told: Told::Answer(_), .. }] => Ok(()),
+            ref other => panic!("{other:?}"),
+        }
+    };
+    let (one_key, one_byte) = (Usage { keys: 1, bytes: 0 }, Usage { keys: 0, bytes: 1 });
+    assert_eq!(update(one_key, "a", Operation::Add(1)), Ok(()));
+    assert_eq!(update(one_key, "b", Operation::Add(1)), Err(Limit::Keys(1)));
+    assert_eq!(update(one_key, "a", Operation::Add(1)), Ok(()));
+    assert_eq!(update(one_byte, "a", Operation::Add(1)), Err(Limit::Bytes(1)));
+    assert_eq!(update(one_byte, "a", Operation::Delete), Ok(()));
+    assert_eq!(update(one_key, "b", Operation::Add(1)), Ok(()));
 }

@@ -17,15 +17,16 @@
 //! A leader's catalogue may be outdated. It acts on the catalogue only if the group's own log, as far as earlier leaders wrote it, has no newer choice of
 //! members ([`Keyspaces::adopted`]). How members leave a group and come back is described in [`Stage`].
 //!
-//! # Eventual keyspaces
+//! # Partitioned keyspaces
 //!
-//! The group of an eventual keyspace has no leader and no founders, and does not move. Its members open it when their catalogue names them, and close it when the
-//! keyspace was deleted.
+//! The group of a partitioned keyspace has no leader and no founders. Each member reports to the catalogue when its replica has finished a phase of a move.
+//! A former member removes its replica before it says that it has left: if it came back with old keys, deleted keys could return.
 
 use crate::message::{DesiredMember, GroupId, Request};
+use crate::placement::Placement;
 use quorate_base::{NodeId, mutant};
 use quorate_raft::{self as raft, LogId, Membership, Restored};
-use quorate_store::{Keyspace, KeyspaceChange, KeyspaceKind, Keyspaces, Stage};
+use quorate_store::{Keyspace, KeyspaceChange, KeyspaceKind, Keyspaces, Phase, Stage};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -38,6 +39,8 @@ pub struct RunningGroup {
     pub has_leader: bool,
     /// What this member knows as the leader of the group.
     pub led: Option<LedGroup>,
+    /// The last epoch of a partitioned keyspace whose phase the replica has finished.
+    pub finished: Option<u64>,
 }
 
 /// A group that a member leads.
@@ -156,14 +159,17 @@ impl Follower {
             running.keys().copied().filter(|group| catalogue.is_deleted(group.0)).collect();
         for keyspace in catalogue.all() {
             let group = GroupId(keyspace.id);
-            let keeps = self.keeps(keyspace);
+            let (keeps, is_partitioned) = (self.keeps(keyspace), keyspace.kind.is_partitioned());
             match running.get(&group) {
                 _ if self.removals.contains_key(&group) => {}
-                None if keeps && keyspace.kind == KeyspaceKind::Eventual => {
-                    opens.push(Step::OpenEventual { group });
+                None if keeps && is_partitioned => opens.push(Step::OpenEventual { group }),
+                Some(running) if keeps && is_partitioned => {
+                    steps.extend(self.report(keyspace, running))
                 }
-                // An eventual keyspace does not move: its group is closed only after a deletion.
-                Some(_) if keyspace.kind == KeyspaceKind::Eventual => {}
+                Some(_) if is_partitioned => unwanted.push(group),
+                None if is_partitioned && !is_durable && self.must_leave(keyspace) => {
+                    steps.push(Step::Sync)
+                }
                 None if keeps => {
                     let votes_after = votes_after(self.me, catalogue, group);
                     opens.push(Step::Open { group, log: self.first_log(keyspace), votes_after });
@@ -194,7 +200,9 @@ impl Follower {
 
     /// True while something may have to be done although the catalogue does not change.
     pub fn is_busy(&self, catalogue: &Keyspaces) -> bool {
-        let is_unfinished = |keyspace: &Keyspace| keyspace.moves || self.must_leave(keyspace);
+        let is_unfinished = |keyspace: &Keyspace| {
+            keyspace.moves || self.must_leave(keyspace) || self.owed_report(keyspace).is_some()
+        };
         !self.removals.is_empty() || catalogue.all().any(is_unfinished)
     }
 
@@ -211,7 +219,25 @@ impl Follower {
     }
 
     fn keeps(&self, keyspace: &Keyspace) -> bool {
+        if keyspace.kind.is_partitioned() {
+            return Placement::holders(keyspace).any(|holder| holder == self.me.0);
+        }
         keyspace.members.contains(&self.me.0) || keyspace.founders.contains(&self.me.0)
+    }
+
+    /// The epoch of a partitioned keyspace, if the catalogue waits until this member has finished its phase.
+    fn owed_report(&self, keyspace: &Keyspace) -> Option<u64> {
+        let layout = keyspace.assigned.as_ref().filter(|layout| layout.phase != Phase::Settled)?;
+        let is_owed =
+            keyspace.members.contains(&self.me.0) && !keyspace.finished.contains(&self.me.0);
+        is_owed.then_some(layout.epoch)
+    }
+
+    /// Tells the catalogue that the replica has finished the current phase.
+    fn report(&mut self, keyspace: &Keyspace, running: &RunningGroup) -> Option<Step> {
+        let epoch = self.owed_report(keyspace).filter(|epoch| running.finished == Some(*epoch))?;
+        let change = KeyspaceChange::Finish { id: keyspace.id, member: self.me.0, epoch };
+        self.ask(GroupId(keyspace.id), Step::Propose { group: GroupId(0), change })
     }
 
     /// True for a former member that the catalogue asks to remove its copy.
@@ -284,7 +310,7 @@ impl Follower {
     /// True while the catalogue does not know that the former copy of this member has ended.
     fn waits_for_catalogue(&self, keyspace: &Keyspace) -> bool {
         keyspace.former.get(&self.me.0).is_some_and(|former| match former.stage {
-            Stage::Removes => true,
+            Stage::Removes => !keyspace.kind.is_partitioned(),
             Stage::Leaves => mutant!(NODE_360_NEVER_GONE),
             Stage::Gone => false,
         })

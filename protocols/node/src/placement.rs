@@ -11,12 +11,15 @@
 //! 2. An owner that is down is waited for. Until it is back, an old member stays.
 //! 3. A member that was removed from the cluster does not come back. It is replaced in one step, also during a move, unless the others are no majority.
 //! 4. If there are fewer members than replicas, a draining member keeps the keyspace.
-//! 5. An eventual keyspace does not move. It stays on the members that were its owners when it was created, also if they are drained or removed.
-//! 6. At most [`MAX_MOVES`] keyspaces move at the same time. Those that lack replicas come first.
+//! 5. At most [`MAX_MOVES`] keyspaces move at the same time. Those that lack replicas come first.
+//!
+//! A partitioned keyspace uses all members: the ring names the owners of each partition ([`Placement::next_layout`]).
 
 use quorate_base::NodeId;
-use quorate_ring::{Member, Position, Ring};
-use quorate_store::{FormerMember, Keyspace, KeyspaceKind, Keyspaces, MemberPlace, Stage};
+use quorate_ring::{Assignment, Layout, Member, PARTITIONS, Position, Ring};
+use quorate_store::{
+    FormerMember, Keyspace, KeyspaceChange, Keyspaces, MemberPlace, PARTITION_LEVEL, Stage,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most keyspaces that are copied at the same time.
@@ -74,7 +77,7 @@ impl Placement {
 
     /// The next members of a keyspace, ascending, if it has to move. `up` has the members that answer.
     pub fn next(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<Vec<u64>> {
-        if keyspace.kind == KeyspaceKind::Eventual {
+        if keyspace.kind.is_partitioned() {
             return None;
         }
         let mut members = self.present(keyspace);
@@ -94,11 +97,7 @@ impl Placement {
             return None;
         }
         let replicas = replicas(keyspace);
-        let is_removing = |id: &u64| {
-            let former = keyspace.former.get(id).filter(|_| !keyspace.members.contains(id));
-            former.is_some_and(|former| former.stage == Stage::Removes)
-        };
-        let can_join = |id: &u64| up.contains(id) && !is_removing(id);
+        let can_join = |id: &u64| up.contains(id) && !is_removing(keyspace, *id);
         let mut next = self.wanted(keyspace);
         next.retain(|id| members.contains(id) || can_join(id));
         // Present members stay for owners that cannot join. Without them, the next members on the ring stand in.
@@ -117,24 +116,78 @@ impl Placement {
         (next != keyspace.members && is_majority(&next, next.len())).then_some(next)
     }
 
+    /// The owners of each partition of a keyspace. A partition has fewer than `replicas` only if fewer members take keyspaces.
+    pub fn assignment(&self, name: &str, replicas: usize) -> Assignment {
+        Assignment::on_ring(&self.ring, name.as_bytes(), replicas)
+    }
+
+    /// The next layout of a partitioned keyspace, if it has to move.
+    ///
+    /// A move copies from all current owners, so it begins only while all of them are up or removed. A member that is down gets no first partitions. A
+    /// running move changes only if one of its members was removed.
+    pub fn next_layout(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<Layout> {
+        let layout = keyspace.kind.is_partitioned().then(|| keyspace.layout())?;
+        let (nodes, is_removed) =
+            (layout.nodes(), |node: &NodeId| !self.members.contains_key(&node.0));
+        let may_move = match layout.is_copying() {
+            true => nodes.iter().any(is_removed),
+            false => nodes.iter().all(|node| is_removed(node) || up.contains(&node.0)),
+        };
+        if !may_move {
+            return None;
+        }
+        let mut usable = self.members.clone();
+        usable.retain(|id, _| up.contains(id) || nodes.contains(&NodeId(*id)));
+        let smaller = (usable.len() < self.members.len()).then(|| Placement::new(usable));
+        let placement = smaller.as_ref().unwrap_or(self);
+        let mut next = placement.assignment(&keyspace.name, replicas(keyspace));
+        if next.copies() < replicas(keyspace) {
+            next = Assignment::everywhere(placement.wanted(keyspace).into_iter().map(NodeId));
+        }
+        // Epoch 0 is for clusters with builds that know no layouts. A keyspace leaves it even if nothing moves.
+        let stays = layout.epoch > 0 && !layout.is_copying() && next == layout.current;
+        let must_wait =
+            next.copies() == 0 || next.nodes().iter().any(|node| is_removing(keyspace, node.0));
+        let lost = layout.current.nodes().into_iter().filter(is_removed).collect();
+        (!stays && !must_wait).then(|| layout.moving_to(next, lost))
+    }
+
+    /// The change of the catalogue that begins the next move of a keyspace of any kind.
+    pub fn change(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<KeyspaceChange> {
+        let id = keyspace.id;
+        let assign =
+            self.next_layout(keyspace, up).map(|layout| KeyspaceChange::Assign { id, layout });
+        assign.or_else(|| Some(KeyspaceChange::Move { id, members: self.next(keyspace, up)? }))
+    }
+
     /// The number of keyspaces that are being copied.
     pub fn copying(&self, catalogue: &Keyspaces, up: &BTreeSet<u64>) -> usize {
         // A move to a member that went down continues when the member is back. Others need not wait for it.
         let is_copied = |keyspace: &&Keyspace| {
             keyspace.moves
                 && keyspace.founders.is_empty()
-                && keyspace.members.iter().all(|id| up.contains(id))
+                && keyspace.layout().nodes().iter().all(|node| up.contains(&node.0))
         };
         catalogue.all().filter(is_copied).count()
     }
 
-    /// The keyspaces that shall move next, each with its next members.
-    pub fn moves(&self, catalogue: &Keyspaces, up: &BTreeSet<u64>) -> Vec<(u64, Vec<u64>)> {
+    /// The keyspaces that shall move next, each with its change of the catalogue. `level` is the level of the cluster.
+    pub fn moves(
+        &self,
+        catalogue: &Keyspaces,
+        up: &BTreeSet<u64>,
+        level: u32,
+    ) -> Vec<(u64, KeyspaceChange)> {
         let room = MAX_MOVES.saturating_sub(self.copying(catalogue, up));
         let lacks = |keyspace: &&Keyspace| self.present(keyspace).len() < replicas(keyspace);
         let lacking = catalogue.all().filter(lacks);
         let others = catalogue.all().filter(|keyspace| !lacks(keyspace));
-        let next = |keyspace: &Keyspace| Some((keyspace.id, self.next(keyspace, up)?));
+        let next = |keyspace: &Keyspace| {
+            let is_known = |change: &KeyspaceChange| {
+                level >= PARTITION_LEVEL || !change.needs_partition_level()
+            };
+            Some((keyspace.id, self.change(keyspace, up).filter(is_known)?))
+        };
         lacking.chain(others).filter_map(next).take(room).collect()
     }
 
@@ -147,24 +200,17 @@ impl Placement {
         keyspace.members.iter().copied().chain(leaving)
     }
 
-    /// True if a member that takes no keyspaces keeps this one nevertheless: there are too few others, or the keyspace does not move.
+    /// True if a member that takes no keyspaces keeps this one nevertheless, because there are too few others.
     pub fn must_stay(&self, keyspace: &Keyspace, member: u64) -> bool {
         let takes = self.members.get(&member).is_some_and(MemberPlace::takes_keyspaces);
-        let stays = keyspace.kind == KeyspaceKind::Eventual;
-        !takes && (stays || self.wanted(keyspace).contains(&member))
+        !takes && self.wanted(keyspace).contains(&member)
     }
 
     /// Why a member keeps a keyspace, for an operator.
     pub fn reason(&self, keyspace: &Keyspace, member: u64) -> String {
-        if keyspace.kind == KeyspaceKind::Eventual {
-            return match self.members.contains_key(&member) {
-                true => "it was chosen at the creation, and eventual keyspaces do not move".to_owned(),
-                false => "it was removed from the cluster, and eventual keyspaces do not move to another member".to_owned(),
-            };
-        }
         let Some(place) = self.members.get(&member) else {
             let has_majority = self.present(keyspace).len() * 2 > keyspace.members.len();
-            return match has_majority || keyspace.moves {
+            return match has_majority || keyspace.moves || keyspace.kind.is_partitioned() {
                 true => "it was removed from the cluster, and is replaced next".to_owned(),
                 false => "it was removed from the cluster, and the others are no majority: the keyspace is lost".to_owned(),
             };
@@ -172,12 +218,21 @@ impl Placement {
         if !keyspace.members.contains(&member) {
             return "stays until the new ones have the data".to_owned();
         }
+        let zone = match place.zone.as_str() {
+            "" => String::new(),
+            zone => format!(" in zone {zone}"),
+        };
+        if keyspace.kind.is_partitioned() && place.takes_keyspaces() {
+            let share = keyspace.layout().target().share(NodeId(member));
+            let state = if keyspace.moves && !keyspace.finished.contains(&member) {
+                ", still copying"
+            } else {
+                ""
+            };
+            return format!("{share} of {PARTITIONS} partitions{zone}{state}");
+        }
         let owners = self.owners(&keyspace.name, replicas(keyspace));
         if let Some(rank) = owners.iter().position(|id| *id == member) {
-            let zone = match place.zone.as_str() {
-                "" => String::new(),
-                zone => format!(" in zone {zone}"),
-            };
             return format!("{} on the ring{zone}", ordinal(rank + 1));
         }
         let state = match (place.draining, place.weight) {
@@ -194,10 +249,7 @@ impl Placement {
     /// The sentence about a keyspace that has fewer members than replicas.
     pub fn shortage(&self, keyspace: &Keyspace) -> Option<String> {
         let replicas = replicas(keyspace);
-        let found = match keyspace.kind {
-            KeyspaceKind::Strong => self.owners(&keyspace.name, replicas).len(),
-            KeyspaceKind::Eventual => self.present(keyspace).len(),
-        };
+        let found = self.owners(&keyspace.name, replicas).len();
         let members = if found == 1 { "member" } else { "members" };
         (found < replicas).then(|| format!("only {found} {members} for {replicas} replicas"))
     }
@@ -218,6 +270,12 @@ impl Placement {
         let is_present = |id: &u64| self.members.contains_key(id);
         keyspace.members.iter().copied().filter(is_present).collect()
     }
+}
+
+/// True for a former member that has not removed its copy yet.
+fn is_removing(keyspace: &Keyspace, id: u64) -> bool {
+    let former = keyspace.former.get(&id).filter(|_| !keyspace.members.contains(&id));
+    former.is_some_and(|former| former.stage == Stage::Removes)
 }
 
 fn replicas(keyspace: &Keyspace) -> usize {

@@ -1,10 +1,10 @@
 //! The decisions of placement: whatever joins, drains and leaves, every keyspace ends at its owners, and no step endangers it.
 
-use quorate_base::Dice;
+use quorate_base::{Dice, NodeId};
 use quorate_node::placement::{MAX_MOVES, Placement};
 use quorate_store::{
     Action, Applier, Command, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettings, Keyspaces,
-    MemEngine, MemberPlace, MemberPlaceChange, OpId, Options,
+    MemEngine, MemberPlace, MemberPlaceChange, OpId, Options, PARTITION_LEVEL, Phase,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -64,7 +64,11 @@ impl Cluster {
     fn settle(&mut self) {
         for keyspace in self.catalogue().all() {
             let (id, number, members) = (keyspace.id, keyspace.number, keyspace.members.clone());
-            if keyspace.moves && members.iter().all(|id| !self.down.contains(id)) {
+            if keyspace.kind.is_partitioned() {
+                for member in &BTreeSet::from_iter(members) - &self.down {
+                    self.change(KeyspaceChange::Finish { id, member, epoch: number });
+                }
+            } else if keyspace.moves && members.iter().all(|id| !self.down.contains(id)) {
                 self.change(match number {
                     0 => KeyspaceChange::Settle { id, members },
                     number => KeyspaceChange::Reach { id, number },
@@ -84,12 +88,13 @@ impl Cluster {
         let placement = self.placement();
         let up: BTreeSet<u64> = self.members.difference(&self.down).copied().collect();
         let catalogue = self.catalogue();
-        let moves = placement.moves(&catalogue, &up);
+        let moves = placement.moves(&catalogue, &up, PARTITION_LEVEL);
         assert!(moves.len() <= MAX_MOVES);
-        for (id, members) in &moves {
-            let keyspace = catalogue.get(*id).unwrap();
-            self.check_step(keyspace, members, &up);
-            self.change(KeyspaceChange::Move { id: *id, members: members.clone() });
+        for (id, change) in &moves {
+            if let KeyspaceChange::Move { members, .. } = change {
+                self.check_step(catalogue.get(*id).unwrap(), members, &up);
+            }
+            self.change(change.clone());
         }
         self.settle();
         moves.len()
@@ -319,21 +324,37 @@ fn a_keyspace_waits_for_its_majority_and_for_members_that_are_down() {
 }
 
 #[test]
-fn an_eventual_keyspace_stays_whatever_happens_to_its_members() {
-    let mut cluster = Cluster::new(1..=3);
+fn the_partitions_of_an_eventual_keyspace_follow_members_and_zones() {
+    let mut cluster = Cluster::new(1..=6);
+    (1..=6).for_each(|id| cluster.place(id, Some(&format!("z{}", id % 3)), None, None));
     cluster.create_of_kind(KeyspaceKind::Eventual, 1, 3);
-    cluster.members.extend([4, 5]);
+    let keyspace = |cluster: &mut Cluster| cluster.catalogue().get(1).unwrap().clone();
+    let (catalogue, all) = (cluster.catalogue(), cluster.members.clone());
+    assert_eq!(cluster.placement().moves(&catalogue, &all, PARTITION_LEVEL - 1), []);
+    cluster.run();
+    let spread = keyspace(&mut cluster).layout();
+    assert_eq!(spread.phase, Phase::Settled);
+    assert!((1..=6).all(|id| (100..156).contains(&spread.current.share(NodeId(id)))));
+    for partition in 0..=u8::MAX {
+        let zones: BTreeSet<_> =
+            spread.current.owners(partition).iter().map(|it| it.0 % 3).collect();
+        assert_eq!(zones.len(), 3);
+    }
+
+    cluster.down.insert(2);
     cluster.place(1, None, None, Some(true));
+    assert_eq!(cluster.round(), 0, "member 2 may have the only copy of a write");
     cluster.members.remove(&2);
-    assert_eq!(cluster.round(), 0);
-    let (placement, catalogue) = (cluster.placement(), cluster.catalogue());
-    let keyspace = catalogue.all().next().unwrap();
-    assert_eq!(keyspace.members, [1, 2, 3]);
-    assert!(placement.must_stay(keyspace, 1), "draining must not wait for it");
-    assert_eq!(
-        placement.reason(keyspace, 1),
-        "it was chosen at the creation, and eventual keyspaces do not move"
-    );
-    assert!(placement.reason(keyspace, 2).starts_with("it was removed from the cluster"));
+    cluster.run();
+    assert_eq!(keyspace(&mut cluster).members, [3, 4, 5, 6]);
+
+    let outdated = spread.moving_to(spread.current.clone(), Vec::new());
+    cluster.change(KeyspaceChange::Assign { id: 1, layout: outdated });
+    assert_eq!(keyspace(&mut cluster).members, [3, 4, 5, 6]);
+
+    cluster.members.retain(|id| [3, 4].contains(id));
+    cluster.run();
+    let (placement, keyspace) = (cluster.placement(), &keyspace(&mut cluster));
+    assert_eq!(placement.reason(keyspace, 3), "256 of 256 partitions in zone z0");
     assert_eq!(placement.shortage(keyspace).unwrap(), "only 2 members for 3 replicas");
 }

@@ -8,7 +8,7 @@ use quorate_node::catalogue::{Follower, LedGroup, RunningGroup, Step};
 use quorate_node::{GroupId, Request};
 use quorate_raft::Restored;
 use quorate_storage::DataDir;
-use quorate_store::{Action, Command, KeyspaceChange, KeyspaceKind};
+use quorate_store::{Action, Command, KeyspaceChange};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
@@ -103,6 +103,9 @@ impl CatalogueThread {
         let signal = self.member.services.catalogue.clone();
         let mut has_work = true;
         while let Some(news) = signal.wait(has_work.then_some(INTERVAL)) {
+            if news.changed {
+                self.member.services.eventual.catalogue_changed();
+            }
             news.ended.into_iter().for_each(|(group, term)| self.follower.closed(group, term));
             news.removed.into_iter().for_each(|group| self.close_state(group));
             let forgotten = news.closed.into_iter().try_for_each(|group| self.forget(group));
@@ -119,9 +122,7 @@ impl CatalogueThread {
         let view = group_zero.view.load_full();
         let reached = (view.applied().0, group_zero.synced.load(Ordering::Acquire));
         let groups = self.member.groups.all().into_iter().filter(|group| group.id != GroupId(0));
-        let eventual = self.member.services.eventual.ids().into_iter().map(|id| {
-            (id, RunningGroup { kind: KeyspaceKind::Eventual, ..RunningGroup::default() })
-        });
+        let eventual = self.member.services.eventual.running();
         let running =
             groups.map(|group| (group.id, self.running(&group))).chain(eventual).collect();
         let steps = self.follower.steps(view.keyspaces(), reached, &running);
@@ -157,7 +158,7 @@ impl CatalogueThread {
             let (applied, newest) = (view.applied().1, (&configurations.0, &configurations.1));
             LedGroup::new(status.term, applied, view.keyspaces(), newest)
         });
-        RunningGroup { kind: KeyspaceKind::Strong, has_leader: status.leader.is_some(), led }
+        RunningGroup { has_leader: status.leader.is_some(), led, ..RunningGroup::default() }
     }
 
     /// Opens a group for the first time on this member.

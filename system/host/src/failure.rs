@@ -40,6 +40,29 @@ pub enum Failure {
         /// True if the key is serial, false if it is plain.
         is_serial: bool,
     },
+    /// A request to an eventual keyspace needs more replicas than its key has; certainly not applied.
+    #[error(
+        "the request needs {needed} replicas, and the key has {replicas}: add a member, or lower --write and --read (quorate keyspace alter)"
+    )]
+    TooFewReplicas {
+        /// W or R of the request.
+        needed: usize,
+        /// The number of replicas.
+        replicas: usize,
+    },
+    /// An eventual keyspace has reached a limit; certainly not applied.
+    #[error(
+        "the keyspace has reached its limit of {limit} {unit}: delete keys, or raise the limit (quorate keyspace alter --max-{unit})"
+    )]
+    Full {
+        /// The limit.
+        limit: u64,
+        /// `keys` or `bytes`.
+        unit: &'static str,
+    },
+    /// No owner of a key in an eventual keyspace took the request; certainly not applied.
+    #[error("the key is moving to other members, and nothing was done: try again")]
+    NotServed,
     /// A leader is known, but there was no response in time.
     #[error("no answer in time")]
     Timeout,

@@ -456,7 +456,14 @@ pub fn failed(failure: &Failure) -> Status {
             tracing::warn!("refused a request: {failure}");
             not_capable()
         }
-        Failure::OtherSort { .. } => Status::failed_precondition(format!("quorate: {failure}")),
+        Failure::Full { .. } => Status::resource_exhausted(format!("quorate: {failure}")),
+        Failure::NotServed => {
+            let status = Status::unavailable(format!("quorate: {failure}"));
+            quorate_wire::failure::attach(&status, &quorate_wire::failure::of_code(&status, true))
+        }
+        Failure::OtherSort { .. } | Failure::TooFewReplicas { .. } => {
+            Status::failed_precondition(format!("quorate: {failure}"))
+        }
         Failure::Timeout => timeout(),
         Failure::TimeoutNoLeader => timeout_leader_failed(),
         Failure::Stopped => stopped(),

@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use quorate_base::NodeId;
 use quorate_eventual::{
-    Ask, HybridStamp, KeyState, Message, Operation, Question, SerialChange, SerialMessage,
-    SerialOperation, Told,
+    Ask, Body, HybridStamp, KeyState, Message, Operation, Page, Question, SerialChange,
+    SerialMessage, SerialOperation, Status, Told,
 };
 use quorate_paxos::Ballot;
 use quorate_paxos::registers::{self, OperationId, Register};
+use quorate_store::{Assignment, Layout};
 use std::time::Duration;
 
 use crate::Target;
@@ -35,11 +36,18 @@ fn messages() -> Vec<Message> {
     let ballot = Ballot::ZERO.next(NodeId(1)).expect("the first ballot");
     let accept = registers::Message::Accept { key: key(), ballot, register, erases: false };
     let ask = Ask::Update { operation: update, answers: 2, acks: 2 };
-    vec![
-        Message::Serial(SerialMessage::Register(accept)),
-        Message::Serial(SerialMessage::Propose { key: key(), id, change }),
-        Message::Ask(Question { id: 1, key: key(), ask }),
-        Message::Told { id: 1, told: Told::Keys(vec![(key(), state.clone())]) },
-        Message::Plain(quorate_quorum::Message::Hint { owner: NodeId(2), key: key(), state }),
-    ]
+    let on = |id| Assignment::everywhere([NodeId(id)]);
+    let page = Ask::Page { end: Some(key()), is_serial: true, unless: Some(7) };
+    let bodies = [
+        Body::Layout(Layout::new(on(1)).moving_to(on(2), vec![NodeId(1)])),
+        Body::Ask(Question { id: 2, key: key(), ask: page }),
+        Body::Told { id: 2, told: Told::Page(Page::default()) },
+        Body::Told { id: 3, told: Told::Status(Status::default()) },
+        Body::Serial(SerialMessage::Register(accept)),
+        Body::Serial(SerialMessage::Propose { key: key(), id, change }),
+        Body::Ask(Question { id: 1, key: key(), ask }),
+        Body::Told { id: 1, told: Told::Keys(vec![(key(), state.clone())]) },
+        Body::Plain(quorate_quorum::Message::Hint { owner: NodeId(2), key: key(), state }),
+    ];
+    (0..).zip(bodies).map(|(epoch, body)| Message { epoch, body }).collect()
 }

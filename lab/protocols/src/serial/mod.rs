@@ -5,6 +5,7 @@ mod script;
 mod simulation;
 
 pub use clients::Clients;
+pub(crate) use script::put;
 
 /// Stands for the protocol in stories and simulations.
 #[derive(Debug)]

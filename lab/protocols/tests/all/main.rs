@@ -3,6 +3,7 @@
 mod broadcast;
 mod causal;
 mod commit;
+mod eventual;
 mod paxos;
 mod pbft;
 mod quorum;

@@ -70,7 +70,7 @@ pub(super) fn follow(world: &mut ServerWorld, node: NodeId) {
             LedGroup::new(raft.term(), app.applied().1, app.view.keyspaces(), configurations)
         });
         let has_leader = raft.is_some_and(|raft| raft.leader().is_some());
-        (GroupId(id), RunningGroup { kind: KeyspaceKind::Strong, has_leader, led })
+        (GroupId(id), RunningGroup { kind: KeyspaceKind::Strong, has_leader, led, finished: None })
     };
     let running: BTreeMap<_, _> = host.group_ids().filter(|id| *id != 0).map(running).collect();
     let reached = (host.app().applied().0, host.app().synced());

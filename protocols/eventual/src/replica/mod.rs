@@ -89,7 +89,11 @@ pub struct Replica<E: Engine> {
 
 impl<E: Engine> Replica<E> {
     /// Starts a replica under `known` or under its stored layout, whichever is newer. [`Replica::adopt`] must be called next.
-    pub(crate) fn start(start: Start<E>, known: &Layout, now: Instant) -> Result<Replica<E>, EngineError> {
+    pub(crate) fn start(
+        start: Start<E>,
+        known: &Layout,
+        now: Instant,
+    ) -> Result<Replica<E>, EngineError> {
         let Start { config, upkeep, engine, applied, tail, mut dice } = start;
         let broken = |error: &dyn std::fmt::Display| EngineError(error.to_string());
         let store = Rc::new(Store::open(engine, applied)?);
@@ -97,7 +101,9 @@ impl<E: Engine> Replica<E> {
             store.apply(entry).map_err(|error| broken(&error))?;
         }
         store.publish();
-        let is_newer = |stored: &Layout| stored.epoch > known.epoch && !mutant!(EVENTUAL_725_RESTART_FORGETS_LAYOUT);
+        let is_newer = |stored: &Layout| {
+            stored.epoch > known.epoch && !mutant!(EVENTUAL_725_RESTART_FORGETS_LAYOUT)
+        };
         let layout = store.layout()?.filter(is_newer).unwrap_or_else(|| known.clone());
         let (id, origin, run) = (config.id, config.origin, NodeId(dice.next_u64()));
         let settings = SerialConfig { origin, ..SerialConfig::new(id, vec![id], run) };
@@ -168,7 +174,12 @@ impl<E: Engine> Replica<E> {
     }
 
     /// Takes the nodes that the failure detector suspects.
-    pub(crate) fn suspect(&mut self, suspects: &BTreeSet<NodeId>, now: Instant, out: &mut Out<Node<E>>) {
+    pub(crate) fn suspect(
+        &mut self,
+        suspects: &BTreeSet<NodeId>,
+        now: Instant,
+        out: &mut Out<Node<E>>,
+    ) {
         self.repair_recovered(suspects, now);
         self.serial.suspect(suspects);
         self.with_plain(now, out, |plain, out| plain.suspect(suspects, out));
@@ -208,7 +219,8 @@ impl<E: Engine> Replica<E> {
 
     /// The partitions whose owners meet a condition, as few ranges of keys.
     fn ranges(&self, is_wanted: impl Fn(Owners<'_>) -> bool) -> Vec<KeyRange> {
-        let wanted: Vec<u8> = (0..=u8::MAX).filter(|at| is_wanted(self.layout.owners(*at))).collect();
+        let wanted: Vec<u8> =
+            (0..=u8::MAX).filter(|at| is_wanted(self.layout.owners(*at))).collect();
         let first_key = |at: u8| if at == 0 { Bytes::new() } else { vec![at].into() };
         let range = |run: &[u8]| KeyRange {
             start: first_key(run[0]),
@@ -236,27 +248,46 @@ impl<E: Engine> Replica<E> {
         }
     }
 
-    pub(crate) fn step_plain(&mut self, input: Input<Plain<E>>, now: Instant, out: &mut Out<Node<E>>) {
+    pub(crate) fn step_plain(
+        &mut self,
+        input: Input<Plain<E>>,
+        now: Instant,
+        out: &mut Out<Node<E>>,
+    ) {
         self.with_plain(now, out, |plain, out| plain.step(now, input, out));
     }
 
-    pub(crate) fn step_serial(&mut self, input: Input<Serial<SerialKeys<E>>>, now: Instant, out: &mut Out<Node<E>>) {
+    pub(crate) fn step_serial(
+        &mut self,
+        input: Input<Serial<SerialKeys<E>>>,
+        now: Instant,
+        out: &mut Out<Node<E>>,
+    ) {
         self.with_serial(out, |serial, out| serial.step(now, input, out));
     }
 
     /// Calls the protocol of the plain keys, and carries out what it returns.
-    fn with_plain(&mut self, now: Instant, out: &mut Out<Node<E>>, call: impl FnOnce(&mut Plain<E>, &mut Out<Plain<E>>)) {
+    fn with_plain(
+        &mut self,
+        now: Instant,
+        out: &mut Out<Node<E>>,
+        call: impl FnOnce(&mut Plain<E>, &mut Out<Plain<E>>),
+    ) {
         let mut inner = Out::after(out.last_ticket());
         call(&mut self.plain, &mut inner);
         for output in inner.take() {
             match output {
                 Output::Write(_, write) => self.write(wire::encode_write(&write), out),
                 Output::Send(after, to, message) => self.send(after, to, Body::Plain(message), out),
-                Output::Event(quorum::Event::Finished { id, outcome }) => self.tell(id, told(outcome)),
+                Output::Event(quorum::Event::Finished { id, outcome }) => {
+                    self.tell(id, told(outcome))
+                }
                 Output::Event(quorum::Event::Compared { with, complete }) => {
                     self.compared(with, complete, now, out.last_ticket());
                 }
-                Output::Event(quorum::Event::HintDropped { owner, .. }) => self.repair_soon(owner, now),
+                Output::Event(quorum::Event::HintDropped { owner, .. }) => {
+                    self.repair_soon(owner, now)
+                }
                 Output::Event(quorum::Event::WrongClock { from, ahead }) => {
                     out.event(Event::WrongClock { from, ahead });
                 }
@@ -265,7 +296,11 @@ impl<E: Engine> Replica<E> {
     }
 
     /// Calls the protocol of the serial keys, and carries out what it returns.
-    fn with_serial(&mut self, out: &mut Out<Node<E>>, call: impl FnOnce(&mut Serial<SerialKeys<E>>, &mut Out<Serial<SerialKeys<E>>>)) {
+    fn with_serial(
+        &mut self,
+        out: &mut Out<Node<E>>,
+        call: impl FnOnce(&mut Serial<SerialKeys<E>>, &mut Out<Serial<SerialKeys<E>>>),
+    ) {
         let mut inner = Out::after(out.last_ticket());
         call(&mut self.serial, &mut inner);
         for output in inner.take() {
@@ -277,7 +312,9 @@ impl<E: Engine> Replica<E> {
                     }
                     self.write(serial::encode_write(&write), out);
                 }
-                Output::Send(after, to, message) => self.send(after, to, Body::Serial(message), out),
+                Output::Send(after, to, message) => {
+                    self.send(after, to, Body::Serial(message), out)
+                }
                 Output::Event(SerialEvent { id, outcome }) => match outcome {
                     SerialOutcome::Done(answer) => self.tell(id, Told::Serial(answer)),
                     SerialOutcome::Unknown => self.tell(id, Told::Unknown),

@@ -7,6 +7,7 @@ use quorate_paxos::registers::{
     Event, Memory, Message, OperationId, Outcome, Registers, Request, Storage, Write,
 };
 use quorate_paxos::{Ballot, Config, ConfigError};
+use quorate_ring::Layout;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -132,6 +133,8 @@ pub struct Serial<S = Memory<SerialChange>> {
     serving: BTreeMap<OperationId, (BTreeSet<NodeId>, bool)>,
     /// Replicas that did not carry out an operation in time, and have not sent a message since.
     silent: BTreeSet<NodeId>,
+    /// The replicas of each key, if they are not those of the settings.
+    layout: Option<Layout>,
     /// The sequence of the last operation.
     sequence: u64,
 }
@@ -179,6 +182,7 @@ impl<S: Storage<SerialChange>> Serial<S> {
             wakes: BTreeSet::new(),
             serving: BTreeMap::new(),
             silent: BTreeSet::new(),
+            layout: None,
             sequence: 0,
         })
     }
@@ -186,6 +190,21 @@ impl<S: Storage<SerialChange>> Serial<S> {
     /// The registers of this node.
     pub fn registers(&self) -> &Registers<SerialChange, S> {
         &self.registers
+    }
+
+    /// Takes the replicas of each key from a layout, and proposes the unfinished operations again. Other nodes do the same with theirs.
+    pub(crate) fn adopt(&mut self, layout: &Layout, now: Instant, out: &mut Out<Self>) {
+        self.layout = Some(layout.clone());
+        self.registers.adopt(layout);
+        self.serving.clear();
+        for (_, id) in std::mem::take(&mut self.wakes) {
+            self.propose(id, now, out);
+        }
+    }
+
+    /// Passes no operations to these nodes until they send a message.
+    pub(crate) fn suspect(&mut self, suspects: &BTreeSet<NodeId>) {
+        self.silent.extend(suspects);
     }
 
     fn ask(
@@ -230,11 +249,14 @@ impl<S: Storage<SerialChange>> Serial<S> {
 
     /// The replica that should propose the operations on a key: the first one that is not silent.
     fn proposer(&self, key: &[u8]) -> NodeId {
-        let replicas = &self.config.replicas;
+        let serving = |layout: &Layout| layout.owners_of(key).serving().collect();
+        let replicas: Vec<NodeId> =
+            self.layout.as_ref().map_or_else(|| self.config.replicas.clone(), serving);
+        let last_resort = replicas.iter().find(|node| **node == self.config.id);
         let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
         let first = Dice::new(key.iter().fold(0, mix)).below(replicas.len() as u64) as usize;
         let mut order = replicas[first..].iter().chain(&replicas[..first]);
-        *order.find(|node| !self.silent.contains(node)).unwrap_or(&self.config.id)
+        *order.find(|node| !self.silent.contains(node)).or(last_resort).unwrap_or(&replicas[first])
     }
 
     fn propose(&mut self, id: OperationId, now: Instant, out: &mut Out<Self>) {
@@ -254,15 +276,23 @@ impl<S: Storage<SerialChange>> Serial<S> {
         }
     }
 
-    /// Passes an input to the registers, and the outcomes of their operations to the nodes and clients that asked.
     fn register(
         &mut self,
         input: Input<Registers<SerialChange, S>>,
         now: Instant,
         out: &mut Out<Self>,
     ) {
+        self.with_registers(out, |registers, out| registers.step(now, input, out));
+    }
+
+    /// Calls the registers, and passes the outcomes of their operations to the nodes and clients that asked.
+    pub(crate) fn with_registers(
+        &mut self,
+        out: &mut Out<Self>,
+        call: impl FnOnce(&mut Registers<SerialChange, S>, &mut Out<Registers<SerialChange, S>>),
+    ) {
         let mut inner = Out::after(out.last_ticket());
-        self.registers.step(now, input, &mut inner);
+        call(&mut self.registers, &mut inner);
         let mut finished = Vec::new();
         out.absorb(
             &mut inner,
@@ -306,7 +336,7 @@ impl<S: Storage<SerialChange>> Serial<S> {
     }
 
     fn receive(&mut self, from: NodeId, message: SerialMessage, now: Instant, out: &mut Out<Self>) {
-        if !self.config.replicas.contains(&from) {
+        if self.layout.is_none() && !self.config.replicas.contains(&from) {
             return;
         }
         self.silent.remove(&from);

@@ -1,8 +1,6 @@
 //! The thread that runs the replicas of all eventual keyspaces of this member.
 
-use super::sweep::Sweep;
-use super::sync::Sync;
-use super::{Group, Opened, Replica, Value, Work, time_of_day};
+use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked, time_of_day};
 use crate::apply::Services;
 use crate::clock::Clock;
 use crate::log_writer::Journal;
@@ -10,30 +8,28 @@ use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
 use bytes::BufMut;
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
-use quorate_eventual::{Caller, Event, Message, Request, Start, Told};
+use quorate_eventual::{Event, Message, Replica, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
-use quorate_quorum::{self as quorum, Config, KeyRange};
+use quorate_quorum::Config;
 use quorate_storage::Record;
 use quorate_storage::engine::Generations;
-use quorate_store::Engine;
+use quorate_store::{Engine, Keyspace, KeyspaceKind, Keyspaces};
 use quorate_wire::hello::Purpose;
 use quorate_wire::peer::put_framed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-/// How often the thread looks after the groups.
+/// How often the thread trims the journals and checks its connections.
 const TEND: Duration = Duration::from_secs(1);
-/// A replica compares its keys with the others so often, and after each interruption.
-const COMPARE: Duration = Duration::from_secs(60);
 /// The most inputs of one turn. What a turn returns then fits into small buffers, which cost less than large ones.
 const TURN: usize = 128;
 /// The pause between two warnings about wrong clocks.
 const WARN: Duration = Duration::from_secs(60);
-/// The pause before a comparison that failed is repeated.
-const RETRY: Duration = Duration::from_secs(5);
 /// The journal keeps at most this many writes that the engine could have on disk.
 const UNSYNCED: u64 = 100_000;
 
@@ -45,34 +41,38 @@ pub struct Thread {
     dice: Dice,
 }
 
-/// A group that runs.
+/// The node of one keyspace.
 struct Running {
     group: Arc<Group>,
-    turn: Turn<Replica>,
+    turn: Turn<Node>,
+    /// The clients that wait, by the ids of their questions.
+    clients: BTreeMap<u64, oneshot::Sender<Told>>,
+    /// `None` if the node has no replica.
+    files: Option<Files>,
+}
+
+/// What a replica has on disk.
+struct Files {
     /// The number of the last write in the journal.
     journaled: u64,
     /// Writes up to this one are not in the journal any more.
     trimmed: u64,
     sync_asked: u64,
-    /// When the next warning about a wrong clock may be logged.
-    warns_at: Instant,
-    /// When to compare with each of the other replicas.
-    comparisons: BTreeMap<NodeId, Instant>,
-    /// Replicas that did not answer the last comparison.
-    unreachable: BTreeSet<NodeId>,
-    sync: Sync,
-    plain_keys: Sweep,
-    serial_keys: Sweep,
     _generations: Generations,
 }
 
 struct Worker {
     thread: Thread,
+    /// The catalogue whose layouts and limits the nodes have.
+    catalogue: Arc<Keyspaces>,
     running: BTreeMap<GroupId, Running>,
-    /// Groups whose keyspace is not in the catalogue of this member yet.
+    /// Replicas whose keyspace is not in the catalogue of this member yet.
     waiting: Vec<Opened>,
-    /// Keyspaces that other members keep, for the clients of this one.
-    callers: BTreeMap<GroupId, (Arc<Group>, Turn<Caller>)>,
+    /// Replicas that close when they are idle.
+    closing: Vec<GroupId>,
+    suspects: BTreeSet<NodeId>,
+    /// When the next warning about a wrong clock may be logged.
+    warns_at: Instant,
     links: BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>,
 }
 
@@ -90,7 +90,10 @@ impl Thread {
             thread: self,
             running: BTreeMap::new(),
             waiting: Vec::new(),
-            callers: BTreeMap::new(),
+            catalogue: Arc::default(),
+            closing: Vec::new(),
+            suspects: BTreeSet::new(),
+            warns_at: Instant(0),
             links: BTreeMap::new(),
         };
         match runtime {
@@ -116,36 +119,30 @@ impl Worker {
             }
             let now = self.thread.clock.now();
             let is_timeout = self.timeouts().any(|(_, at)| at <= now);
-            let tends = now >= tended + TEND && self.has_groups();
-            if work.is_empty() && !is_timeout && !tends {
+            let tends = now >= tended + TEND && !self.running.is_empty();
+            if !work.is_due && !is_timeout && !tends {
                 self.wait(tended + TEND).await;
                 continue;
             }
             self.work(work, now);
             if tends {
                 tended = now;
-                self.tend(now);
+                self.tend();
             }
             self.links.values().for_each(|(_, link, _)| link.flush());
             self.thread.member.stopping.log.wait_for_space().await;
         }
     }
 
-    fn has_groups(&self) -> bool {
-        !(self.running.is_empty() && self.waiting.is_empty() && self.callers.is_empty())
-    }
-
-    /// When each group wants to go on without an input.
+    /// When each node wants to go on without an input.
     fn timeouts(&self) -> impl Iterator<Item = (GroupId, Instant)> + '_ {
-        let running = self.running.iter().map(|(id, running)| (id, running.turn.next_timeout()));
-        let callers = self.callers.iter().map(|(id, (_, turn))| (id, turn.next_timeout()));
-        running.chain(callers).filter_map(|(id, at)| Some((*id, at?)))
+        self.running.iter().filter_map(|(id, running)| Some((*id, running.turn.next_timeout()?)))
     }
 
     async fn wait(&self, tends: Instant) {
         let timeouts = self.timeouts().map(|(_, at)| at);
         let more = self.services().eventual.wake.notified();
-        match timeouts.chain(self.has_groups().then_some(tends)).min() {
+        match timeouts.chain((!self.running.is_empty()).then_some(tends)).min() {
             None => more.await,
             Some(at) => {
                 let _ = tokio::time::timeout_at(self.thread.clock.to_tokio(at), more).await;
@@ -153,144 +150,149 @@ impl Worker {
         }
     }
 
-    fn work(&mut self, work: Work, now: Instant) {
-        let Work { mut inputs, opened, closed, trims, syncs, stop: _ } = work;
-        for opened in std::mem::take(&mut self.waiting).into_iter().chain(opened) {
+    fn work(&mut self, mut work: Work, now: Instant) {
+        self.follow_catalogue(work.suspects.take(), now);
+        for opened in std::mem::take(&mut self.waiting).into_iter().chain(work.opened.drain(..)) {
             self.open(opened, now);
         }
-        for id in closed {
-            self.waiting.retain(|opened| opened.group.id != id);
-            self.running.remove(&id);
-            self.services().catalogue.ended(id, 0);
+        for (id, _) in self.timeouts().filter(|(_, at)| *at <= now) {
+            work.push(id, Input::Timeout);
         }
-        for id in trims {
-            if let Some(running) = self.running.get_mut(&id) {
-                running.request_sync();
-            }
-        }
-        for (id, synced) in syncs {
-            if let Some(running) = self.running.get_mut(&id) {
-                let first =
-                    running.sync.begin(synced, self.thread.member.id, running.turn.protocol());
-                inputs.entry(id).or_default().extend(first);
-            }
-        }
-        let due = self.timeouts().filter(|(_, at)| *at <= now).map(|(id, _)| id);
-        for id in due.collect::<Vec<_>>() {
-            inputs.entry(id).or_default().push(Input::Timeout);
-        }
-        for (id, inputs) in inputs {
+        for (id, Inbox { inputs, clients }) in work.inboxes {
+            let Some(running) = self.node(id, now) else { continue };
+            running.clients.extend(clients);
             let mut inputs = inputs.into_iter();
             while inputs.len() > 0 {
-                self.turn(id, inputs.by_ref().take(TURN).collect(), now);
+                self.turn(id, inputs.by_ref().take(TURN), now);
             }
+        }
+        for id in work.trims {
+            self.running.get_mut(&id).into_iter().for_each(Running::request_sync);
+        }
+        for id in std::mem::take(&mut self.closing).into_iter().chain(work.closed) {
+            self.close(id);
         }
     }
 
-    /// Starts a replica, unless the catalogue of this member does not have the keyspace yet: it says who the other replicas are.
-    fn open(&mut self, opened: Opened, now: Instant) {
+    /// Tells all nodes of a new catalogue or of new suspects. The node of a deleted keyspace ends, and its clients learn no outcome.
+    fn follow_catalogue(&mut self, suspects: Option<BTreeSet<NodeId>>, now: Instant) {
         let catalogue = self.thread.member.catalogue.view.load().keyspaces().clone();
-        let Some(keyspace) = catalogue.get(opened.group.id.0) else {
-            return self.waiting.push(opened);
+        if let Some(suspects) = suspects {
+            self.suspects = suspects;
+        } else if Arc::ptr_eq(&catalogue, &self.catalogue) {
+            return;
+        }
+        locked(&self.services().eventual.used).retain(|id, _| !catalogue.is_deleted(id.0));
+        self.running.retain(|id, _| !catalogue.is_deleted(id.0));
+        for id in self.running.keys().copied().collect::<Vec<_>>() {
+            catalogue.get(id.0).into_iter().for_each(|keyspace| self.configure(keyspace, now));
+        }
+        self.catalogue = catalogue;
+    }
+
+    fn configure(&mut self, keyspace: &Keyspace, now: Instant) {
+        let limits = Usage { keys: keyspace.settings.max_keys, bytes: keyspace.settings.max_bytes };
+        let suspects = Request::Suspects(self.suspects.clone());
+        let requests = [Request::Layout(keyspace.layout()), Request::Limits(limits), suspects];
+        self.turn(GroupId(keyspace.id), requests.into_iter().map(Input::Request), now);
+    }
+
+    /// The node of a keyspace, which is created at its first use. `None` if the catalogue of this member does not have the keyspace.
+    fn node(&mut self, id: GroupId, now: Instant) -> Option<&mut Running> {
+        if !self.running.contains_key(&id) {
+            let keyspace =
+                self.catalogue.get(id.0).filter(|it| it.kind == KeyspaceKind::Eventual)?.clone();
+            let (me, run) = (self.thread.member.id, NodeId(self.thread.dice.next_u64()));
+            let turn = Turn::new(Node::new(me, run, self.origin(), keyspace.layout()));
+            let group = self.services().eventual.group(&keyspace);
+            self.running.insert(id, Running { group, turn, clients: BTreeMap::new(), files: None });
+            self.configure(&keyspace, now);
+        }
+        self.running.get_mut(&id)
+    }
+
+    /// The time of day at `Instant(0)`.
+    fn origin(&self) -> Duration {
+        time_of_day().saturating_sub(self.thread.clock.now().since(Instant(0)))
+    }
+
+    /// Gives a node its replica.
+    fn open(&mut self, opened: Opened, now: Instant) {
+        // One message of a comparison is on its way at a time, which is pace enough.
+        let config = Config {
+            origin: self.origin(),
+            pace: Duration::ZERO,
+            ..Config::new(self.thread.member.id)
         };
-        let replicas = keyspace.members.iter().copied().map(NodeId).collect();
-        let Opened { group, engine, applied, tail, last, generations } = opened;
-        let origin = time_of_day().saturating_sub(now.since(Instant(0)));
-        let id = self.thread.member.id;
-        let config = Config { origin, ..Config::new(id) };
-        let (run, dice) = (NodeId(self.thread.dice.next_u64()), self.thread.dice.fork(group.id.0));
+        let dice = Dice::new(self.thread.dice.next_u64());
+        let Some(running) = self.node(opened.id, now) else { return self.waiting.push(opened) };
+        let Opened { id, engine, applied, tail, last, generations } = opened;
         let trimmed = engine.synced();
-        let start = Start { config, replicas, run, engine, applied, tail, dice };
-        let replica = match Replica::start(start, now) {
-            Ok(replica) => replica,
-            Err(error) => return self.services().fatal.stop(format!("{}: {error}", group.id)),
-        };
-        let mut running = Running {
-            group: group.clone(),
-            turn: Turn::new(replica),
+        let start = Start { config, upkeep: Upkeep::default(), engine, applied, tail, dice };
+        match running.turn.protocol().with_replica(start, now) {
+            Ok(node) => running.turn = Turn::new(node),
+            Err(error) => return self.services().fatal.stop(format!("{id}: {error}")),
+        }
+        running.files = Some(Files {
             journaled: last,
             trimmed,
             sync_asked: trimmed,
-            warns_at: now,
-            comparisons: BTreeMap::new(),
-            unreachable: BTreeSet::new(),
-            sync: Sync::default(),
-            plain_keys: Sweep::default(),
-            serial_keys: Sweep::default(),
             _generations: generations,
-        };
-        running.plain_keys.begin();
-        running.serial_keys.begin();
+        });
         running.publish();
-        self.running.insert(group.id, running);
     }
 
-    fn turn(&mut self, id: GroupId, inputs: Vec<Input<Replica>>, now: Instant) {
-        let Some(running) = self.running.get_mut(&id) else { return self.call(id, inputs, now) };
-        let is_durable = inputs.iter().any(|input| matches!(input, Input::Durable(_)));
-        let batch = running.turn.absorb(now, inputs);
-        if let Some(error) = running.turn.protocol().store().failure() {
-            return self.services().fatal.stop(error.to_string());
-        }
-        let Batch { writes, sends, events } = batch;
-        // A client that has its answer reads the new state.
-        if is_durable {
+    /// Takes the replica from a node, as soon as the replica is idle.
+    fn close(&mut self, id: GroupId) {
+        self.waiting.retain(|opened| opened.id != id);
+        if let Some(running) = self.running.get_mut(&id) {
+            if !running.turn.protocol().replica().is_none_or(Replica::is_idle) {
+                return self.closing.push(id);
+            }
+            running.turn = Turn::new(running.turn.protocol().without_replica());
             running.publish();
+            running.files = None;
         }
-        if let Some((last, _)) = writes.last() {
-            running.plain_keys.begin();
-            running.serial_keys.begin();
-            let (last, first) = (Some(*last), running.journaled + 1);
-            let entries: Vec<_> = writes.into_iter().map(|(_, entry)| (0, entry)).collect();
-            running.journaled += entries.len() as u64;
-            let bytes = entries.iter().map(|(_, entry)| entry.len() + 16).sum();
-            let record = Record::Entries { group: id.0, first_index: first, entries };
-            self.thread.member.stopping.log.push_journal(Journal {
-                group: id,
-                last,
-                record,
-                bytes,
-            });
-        }
-        let (mut answers, mut next) = (Vec::new(), Vec::new());
-        for event in events {
-            match event {
-                Event::Told { id, told } => answers.push((id, told)),
-                Event::Plain(event) => next.extend(running.handle(event, now)),
+        self.services().catalogue.ended(id, 0);
+    }
+
+    fn turn(&mut self, id: GroupId, inputs: impl Iterator<Item = Input<Node>>, now: Instant) {
+        let Some(running) = self.running.get_mut(&id) else { return };
+        let Member { services, stopping, .. } = &*self.thread.member;
+        let before = running.progress();
+        let Batch { writes, sends, events } = running.turn.absorb(now, inputs);
+        if let Some(replica) = running.turn.protocol().replica() {
+            if let Some(error) = replica.store().failure() {
+                return services.fatal.stop(error.to_string());
+            }
+            if let Some(epoch) = replica.finished() {
+                locked(&services.eventual.replicas)
+                    .entry(id)
+                    .and_modify(|known| *known = Some(epoch));
             }
         }
-        running.group.answer(answers);
-        self.send(id, sends);
-        if !next.is_empty() {
-            self.turn(id, next, now);
+        // A client that has its answer reads the new state.
+        if running.progress() != before {
+            running.publish();
         }
-    }
-
-    /// Passes inputs to the clients' side of a keyspace that other members keep.
-    fn call(&mut self, id: GroupId, inputs: Vec<Input<Replica>>, now: Instant) {
-        if !self.callers.contains_key(&id) {
-            let catalogue = self.thread.member.catalogue.view.load().keyspaces().clone();
-            let group = self.services().eventual.called(id);
-            let Some((group, keyspace)) = group.zip(catalogue.get(id.0)) else { return };
-            let mut replicas: Vec<NodeId> = keyspace.members.iter().copied().map(NodeId).collect();
-            // Each member prefers another replica.
-            let first = self.thread.member.id.0 as usize % replicas.len().max(1);
-            replicas.rotate_left(first);
-            self.callers.insert(id, (group, Turn::new(Caller::new(replicas))));
+        if let Some(((last, _), files)) = writes.last().zip(running.files.as_mut()) {
+            let (last, first_index) = (Some(*last), files.journaled + 1);
+            let entries: Vec<_> = writes.into_iter().map(|(_, entry)| (0, entry)).collect();
+            files.journaled += entries.len() as u64;
+            let bytes = entries.iter().map(|(_, entry)| entry.len() + 16).sum();
+            let record = Record::Entries { group: id.0, first_index, entries };
+            stopping.log.push_journal(Journal { group: id, last, record, bytes });
         }
-        let (group, turn) = self.callers.get_mut(&id).expect("it was added");
-        let inputs = inputs.into_iter().map(|input| match input {
-            Input::Received { from, message } => Input::Received { from, message },
-            Input::Request(request) => Input::Request(request),
-            Input::Durable(ticket) => Input::Durable(ticket),
-            Input::Timeout => Input::Timeout,
-        });
-        let Batch { sends, events, .. } = turn.absorb(now, inputs);
-        let answers = events.into_iter().filter_map(|event| match event {
-            Event::Told { id, told } => Some((id, told)),
-            Event::Plain(_) => None,
-        });
-        group.answer(answers.collect());
+        for event in events {
+            match event {
+                Event::Told { id, told } => running.answer(id, told),
+                Event::WrongClock { from, ahead } if now >= self.warns_at => {
+                    self.warns_at = now + WARN;
+                    tracing::warn!(%from, ?ahead, "the clock of a member is wrong: its writes are ignored");
+                }
+                Event::WrongClock { .. } => {}
+            }
+        }
         self.send(id, sends);
     }
 
@@ -341,118 +343,63 @@ impl Worker {
         }
     }
 
-    /// Does what is due from time to time.
-    fn tend(&mut self, now: Instant) {
+    /// Follows changes of the members' addresses, trims the journals, and publishes the sizes.
+    fn tend(&mut self) {
         if !self.links.is_empty() {
             self.connect();
         }
-        let me = self.thread.member.id;
-        let catalogue = self.thread.member.catalogue.view.load().keyspaces().clone();
-        for id in self.callers.keys().copied().collect::<Vec<_>>() {
-            if catalogue.get(id.0).is_none() {
-                self.callers.remove(&id);
-                self.services().eventual.forget(id);
-            }
-        }
-        for id in self.running.keys().copied().collect::<Vec<_>>() {
-            let Some(keyspace) = catalogue.get(id.0) else { continue };
-            let replicas: Vec<NodeId> = keyspace.members.iter().copied().map(NodeId).collect();
-            let running = self.running.get_mut(&id).expect("it runs");
-            if let Some(record) = running.trim(id) {
-                let (group, last, bytes) = (id, None, 32);
-                self.thread.member.stopping.log.push_journal(Journal {
-                    group,
-                    last,
-                    record,
-                    bytes,
-                });
-            }
-            let view = running.turn.protocol().store().view();
-            let mut requests = running.plain_keys.plain(&view, me, &replicas);
-            requests.extend(running.serial_keys.serial(&view, me, &replicas));
-            for with in replicas.into_iter().filter(|with| *with != me) {
-                let at = running.comparisons.entry(with).or_insert(now);
-                if *at <= now {
-                    *at = now + COMPARE;
-                    let range = KeyRange::default();
-                    requests.push(Request::Plain(quorum::Request::Compare { with, range }));
-                }
-            }
-            if !requests.is_empty() {
-                self.turn(id, requests.into_iter().map(Input::Request).collect(), now);
+        for (id, running) in &mut self.running {
+            running.publish();
+            if let Some(record) = running.trim() {
+                let journal = Journal { group: *id, last: None, record, bytes: 32 };
+                self.thread.member.stopping.log.push_journal(journal);
             }
         }
     }
 }
 
 impl Running {
-    fn publish(&self) {
-        let view = self.group.view.as_ref().expect("this member has a replica");
-        view.store(Arc::new(self.turn.protocol().store().view()));
+    /// Changes with each new view and each new layout.
+    fn progress(&self) -> (u64, u64) {
+        (self.turn.durable().0, self.turn.protocol().layout().epoch)
     }
 
-    /// Handles an event of the plain keys. Returns what follows from it.
-    fn handle(&mut self, event: quorum::Event<Value>, now: Instant) -> Vec<Input<Replica>> {
-        match event {
-            quorum::Event::Compared { with, complete } => {
-                let pause = if complete { COMPARE } else { RETRY };
-                self.comparisons.insert(with, now + pause);
-                let mut next: Vec<_> = self.sync.compared(with, complete).into_iter().collect();
-                if complete && self.unreachable.remove(&with) {
-                    next.push(Input::Request(Request::CatchUp));
-                } else if !complete {
-                    self.unreachable.insert(with);
-                }
-                return next;
-            }
-            quorum::Event::HintDropped { owner, .. } => {
-                self.comparisons.insert(owner, now + RETRY);
-            }
-            // Each message of that member has such a stamp.
-            quorum::Event::WrongClock { from, ahead } if now >= self.warns_at => {
-                self.warns_at = now + WARN;
-                tracing::warn!(%from, ?ahead, "the clock of a member is wrong: its writes are ignored");
-            }
-            // The replica answers clients itself.
-            quorum::Event::WrongClock { .. } | quorum::Event::Finished { .. } => {}
+    fn publish(&self) {
+        let node = self.turn.protocol();
+        let view = node.replica().map(|replica| replica.store().view());
+        let usage = node.replica().map(|replica| replica.status().usage).unwrap_or_default();
+        self.group.published.store(Arc::new(Published {
+            layout: node.layout().clone(),
+            view,
+            usage,
+        }));
+    }
+
+    fn answer(&mut self, id: u64, told: Told) {
+        if let Some(client) = self.clients.remove(&id) {
+            self.group.pending.fetch_sub(1, Ordering::Relaxed);
+            // The client may have gone away.
+            let _ = client.send(told);
         }
-        Vec::new()
     }
 
     fn request_sync(&mut self) {
-        let store = self.turn.protocol().store();
-        if store.applied() > self.sync_asked {
-            self.sync_asked = store.applied();
-            store.engine().request_sync();
+        if let Some((replica, files)) = self.turn.protocol().replica().zip(self.files.as_mut())
+            && replica.store().applied() > files.sync_asked
+        {
+            files.sync_asked = replica.store().applied();
+            replica.store().engine().request_sync();
         }
     }
 
     /// Frees the writes that the engine has on disk, and asks it for a sync if the journal keeps many others.
-    fn trim(&mut self, id: GroupId) -> Option<Record> {
-        let synced = self.turn.protocol().store().engine().synced();
-        if self.journaled > synced + UNSYNCED {
+    fn trim(&mut self) -> Option<Record> {
+        let synced = self.turn.protocol().replica()?.store().engine().synced();
+        if self.files.as_ref()?.journaled > synced + UNSYNCED {
             self.request_sync();
         }
-        if synced <= self.trimmed {
-            return None;
-        }
-        self.trimmed = synced;
-        Some(Record::Compact { group: id.0, index: synced, term: 0, config: None })
-    }
-}
-
-impl Group {
-    fn answer(&self, answers: Vec<(u64, Told)>) {
-        if answers.is_empty() {
-            return;
-        }
-        let mut pending = self.pending.lock().expect("no holder of this lock panics");
-        let Some(pending) = pending.as_mut() else { return };
-        for (id, told) in answers {
-            if let Some(waiter) = pending.remove(&id) {
-                // The client may have gone away.
-                let _ = waiter.send(told);
-            }
-        }
+        let files = self.files.as_mut().filter(|files| synced > files.trimmed)?;
+        files.trimmed = synced;
+        Some(Record::Compact { group: self.group.id.0, index: synced, term: 0, config: None })
     }
 }

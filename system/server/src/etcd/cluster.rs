@@ -13,7 +13,7 @@ use quorate_base::NodeId;
 use quorate_host::{Ask, MemberInfo};
 use quorate_node::placement::Placement;
 use quorate_node::strict::{self, Seen, Unsafe};
-use quorate_store::{Answer, Keyspace, KeyspaceKind, Member, MemberChange};
+use quorate_store::{Answer, Keyspace, Member, MemberChange};
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::etcdserverpb::cluster_server::Cluster;
 use std::sync::Arc;
@@ -94,19 +94,20 @@ impl ClusterService {
         if !self.0.limits.strict_reconfig_check {
             return Ok(());
         }
+        self.check_partitions(NodeId(id))?;
         let is_up = |other: &&u64| **other != id && self.is_connected(NodeId(**other));
         let runs = self.is_connected(NodeId(id));
         let needs = |keyspace: &&Keyspace| {
+            if keyspace.kind.is_partitioned() {
+                return false;
+            }
             // Only its founders can begin the group of a new keyspace.
             let is_new = !keyspace.founders.is_empty();
             let holders: Vec<u64> = match is_new {
                 true => keyspace.founders.clone(),
                 false => Placement::holders(keyspace).collect(),
             };
-            let quorum = match keyspace.kind {
-                KeyspaceKind::Strong => holders.len() / 2 + 1,
-                KeyspaceKind::Eventual => keyspace.write_quorum().max(keyspace.read_quorum()),
-            };
+            let quorum = holders.len() / 2 + 1;
             // A keyspace that still moves to a lost member does not need it.
             holders.contains(&id)
                 && holders.iter().filter(is_up).count() < quorum
@@ -119,21 +120,48 @@ impl ClusterService {
             0 => format!("keyspace {:?} has", first.name),
             others => format!("{} keyspaces, such as {:?}, have", others + 1, first.name),
         };
-        let way_out = match (first.kind, runs) {
-            (KeyspaceKind::Eventual, _) => {
-                "eventual keyspaces do not move: lower the quorums (quorate keyspace alter) or delete what needs the member (quorate keyspace delete)"
-                    .to_owned()
-            }
-            (KeyspaceKind::Strong, true) => {
+        let way_out = match runs { true => {
                 format!("drain it first (quorate member drain {id:x})")
             }
-            (KeyspaceKind::Strong, false) => {
+            false => {
                 "start it again; if it is lost for good, delete what needs it (quorate keyspace delete)"
                     .to_owned()
             }
         };
         Err(Status::failed_precondition(format!(
             "quorate: {which} no quorum without member {id:x}: {way_out}"
+        )))
+    }
+
+    /// Refuses the removal of a member that may have the only reachable copy of an acknowledged write. An operator gives such writes up by setting the weight
+    /// of a member that is down to 0.
+    fn check_partitions(&self, id: NodeId) -> Result<(), Status> {
+        let (view, up) = (self.0.view(), crate::keyspace::placement::connected(&self.0));
+        let runs = up.contains(&id.0);
+        if !runs && view.keyspaces().member_place(id.0).weight == 0 {
+            return Ok(());
+        }
+        let is_at_risk = |keyspace: &&Keyspace| {
+            let layout = keyspace.layout();
+            // Serial keys are on a majority, whatever the keyspace asks of plain writes.
+            let copies = keyspace.write_quorum().min(keyspace.copies() / 2 + 1);
+            (0..=u8::MAX).map(|partition| layout.current.owners(partition)).any(|owners| {
+                let missing = owners.iter().filter(|node| **node == id || !up.contains(&node.0));
+                owners.contains(&id) && missing.count() >= copies
+            })
+        };
+        let mut partitioned = view.keyspaces().all().filter(|it| it.kind.is_partitioned());
+        let Some(keyspace) = partitioned.find(is_at_risk) else { return Ok(()) };
+        let way_out = match runs {
+            true => format!("drain it first (quorate member drain {:x})", id.0),
+            false => format!(
+                "start it again; if it is lost for good, give those writes up (quorate member place {:x} --weight 0) and remove it then",
+                id.0
+            ),
+        };
+        Err(Status::failed_precondition(format!(
+            "quorate: member {:x} may have the only copy of writes to keyspace {:?}: {way_out}",
+            id.0, keyspace.name
         )))
     }
 

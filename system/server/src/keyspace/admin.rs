@@ -14,7 +14,7 @@ use quorate_host::{GroupId, View};
 use quorate_node::placement::Placement;
 use quorate_store::{
     Action, Answer, Caller, DEFAULT_KEYSPACE, Keyspace, KeyspaceChange, KeyspaceKind,
-    KeyspaceSettings, KeyspaceSettingsChange, MemberPlace, StoreError,
+    KeyspaceSettings, KeyspaceSettingsChange, MemberPlace, PARTITION_LEVEL, StoreError,
 };
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::keyspace_client::KeyspaceClient;
@@ -25,6 +25,12 @@ use tonic::{Request, Response, Status};
 
 /// How long a creation waits until the keyspace can be used.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// How long a creation waits until a partitioned keyspace is spread over all members.
+const SPREAD_PATIENCE: Duration = Duration::from_secs(2);
+
+/// How long a description waits for the sizes of all replicas of an eventual keyspace.
+const SIZE_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The pause between two questions to the replicas of a new eventual keyspace. Members that have not opened it do not answer.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
@@ -41,8 +47,7 @@ impl KeyspaceService {
         KeyspaceService { service, members }
     }
 
-    /// A client for a member that keeps the keyspace, if this member does not. Only members that keep a strong keyspace know its size, and none that of an
-    /// eventual one.
+    /// A client for a member that keeps the keyspace, if this member does not. Only members that keep a strong keyspace know its size.
     /// The caller does without the size if it is named by a certificate, which cannot be passed on.
     fn elsewhere<T>(
         &self,
@@ -50,7 +55,7 @@ impl KeyspaceService {
         keyspace: &Keyspace,
     ) -> Result<Option<KeyspaceClient<Keeper>>, Status> {
         let is_here = keyspace.id == 0
-            || keyspace.kind == KeyspaceKind::Eventual
+            || keyspace.kind.is_partitioned()
             || self.service.host.keyspace(GroupId(keyspace.id)).is_some();
         let known = Known::of(request);
         let is_forwarded = request.metadata().contains_key(FORWARDED);
@@ -78,8 +83,7 @@ impl KeyspaceService {
     /// Begins the move to another number of replicas, so that the answer shows it. If that fails, the leader of group 0 does it.
     async fn resize<T>(&self, request: &Request<T>, keyspace: Keyspace) -> Keyspace {
         let up = placement::connected(&self.service);
-        let Some(members) = self.placement().next(&keyspace, &up) else { return keyspace };
-        let change = KeyspaceChange::Move { id: keyspace.id, members };
+        let Some(change) = self.placement().change(&keyspace, &up) else { return keyspace };
         self.change(request, change).await.unwrap_or(keyspace)
     }
 
@@ -150,19 +154,24 @@ pub async fn create(
     settings: KeyspaceSettings,
 ) -> Result<Keyspace, Status> {
     let placement = placement::current(service, Placement::default());
-    let replicas = replicas(&placement, settings.replicas)?;
-    if kind == KeyspaceKind::Eventual && replicas > MAX_REPLICAS {
-        return Err(Status::invalid_argument(format!(
-            "quorate: an eventual keyspace has at most {MAX_REPLICAS} replicas, not {replicas}"
-        )));
-    }
+    let replicas = replicas(&placement, kind, settings.replicas)?;
     let settings = KeyspaceSettings { replicas: replicas as u32, ..settings };
     let members = placement.founders(&name, replicas, &placement::connected(service));
     let change = KeyspaceChange::Create { name, kind, settings, members };
-    let created = replicate(service, caller, change).await?;
-    await_group(service, created.id).await?;
-    if kind == KeyspaceKind::Eventual {
+    let created = replicate(service, caller.clone(), change).await?;
+    if kind.is_partitioned() {
         await_replicas(service, &created).await?;
+        // Spreads the keyspace while it is empty. It can be used meanwhile, and the leader of group 0 repeats a move that fails here.
+        let spread = placement.change(&created, &placement::connected(service));
+        if let Some(spread) = spread.filter(|_| service.host.level() >= PARTITION_LEVEL)
+            && replicate(service, caller, spread).await.is_ok()
+        {
+            await_move(service, created.id, SPREAD_PATIENCE).await;
+        }
+    } else if !await_move(service, created.id, PATIENCE).await {
+        return Err(Status::unavailable(
+            "quorate: the keyspace is created, but has no leader yet: too few of its members answer",
+        ));
     }
     let view = service.view();
     Ok(view.keyspaces().get(created.id).cloned().unwrap_or(created))
@@ -186,7 +195,13 @@ async fn replicate(
 }
 
 /// Checks a number of replicas; 0 stands for the default number.
-fn replicas(placement: &Placement, wanted: u32) -> Result<usize, Status> {
+fn replicas(placement: &Placement, kind: KeyspaceKind, wanted: u32) -> Result<usize, Status> {
+    if kind == KeyspaceKind::Eventual && wanted as usize > MAX_REPLICAS {
+        return Err(Status::invalid_argument(format!(
+            "quorate: an eventual keyspace has at most {MAX_REPLICAS} replicas, not {wanted}"
+        )));
+    }
+
     let takes = |place: &&MemberPlace| place.takes_keyspaces();
     let members = placement.members().values().filter(takes).count();
     match wanted as usize {
@@ -199,24 +214,16 @@ fn replicas(placement: &Placement, wanted: u32) -> Result<usize, Status> {
     }
 }
 
-/// Waits until the group of a new keyspace has a leader, or the replica of this member is open if the keyspace has no leader.
-async fn await_group(service: &Service, id: u64) -> Result<(), Status> {
-    let (begun, host) = (Instant::now(), &service.host);
-    let is_closed = |keyspace: &Keyspace| {
-        keyspace.kind == KeyspaceKind::Eventual
-            && keyspace.members.contains(&host.member_id())
-            && host.eventual(GroupId(id)).is_none()
-    };
-    let waits = |keyspace: &Keyspace| keyspace.moves || is_closed(keyspace);
-    while service.view().keyspaces().get(id).is_some_and(waits) {
-        if begun.elapsed() > PATIENCE {
-            return Err(Status::unavailable(
-                "quorate: the keyspace is created, but has no leader yet: too few of its members answer",
-            ));
+/// Waits until a keyspace has reached its members. Returns false if that takes longer than `patience`.
+async fn await_move(service: &Service, id: u64, patience: Duration) -> bool {
+    let begun = Instant::now();
+    while service.view().keyspaces().get(id).is_some_and(|keyspace| keyspace.moves) {
+        if begun.elapsed() > patience {
+            return false;
         }
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
-    Ok(())
+    true
 }
 
 /// Waits until enough members have opened a new eventual keyspace for its first write.
@@ -271,22 +278,23 @@ impl Rpcs for KeyspaceService {
         not_the_default(&asked.name)?;
         let known = self.find(&*self.service.linearizable().await?, &asked.name)?;
         let replicas = match asked.replicas {
-            Some(wanted)
-                if known.kind == KeyspaceKind::Eventual && wanted != known.settings.replicas =>
-            {
-                return Err(Status::failed_precondition(format!(
-                    "quorate: keyspace {:?} is eventual, and keeps the {} replicas with which it was created: {wanted} need a new keyspace",
-                    known.name, known.settings.replicas
-                )));
-            }
             // Fewer replicas are always possible, also while members are draining.
             Some(wanted @ 1..) if wanted <= known.settings.replicas => Some(wanted as usize),
-            wanted => wanted.map(|wanted| replicas(&self.placement(), wanted)).transpose()?,
+            wanted => {
+                wanted.map(|wanted| replicas(&self.placement(), known.kind, wanted)).transpose()?
+            }
         };
         let settings = KeyspaceSettingsChange {
             replicas: replicas.map(|replicas| replicas as u32),
             ..(&asked).into()
         };
+        // Older builds refuse limits for eventual keyspaces, so their catalogues would differ.
+        let sets_limits =
+            settings.max_bytes.or(settings.max_keys).or(settings.max_requests).is_some();
+        if known.kind.is_partitioned() && sets_limits && self.service.host.level() < PARTITION_LEVEL
+        {
+            return Err(errors::not_capable());
+        }
         let change = KeyspaceChange::Alter { id: known.id, settings };
         let mut keyspace = self.change(&request, change).await?;
         if replicas.is_some() {
@@ -328,7 +336,7 @@ impl Rpcs for KeyspaceService {
         request: Request<pb::KeyspaceSyncRequest>,
     ) -> Result<Response<pb::KeyspaceSyncResponse>, Status> {
         leader_watch::check(&self.service, request.metadata())?;
-        let (name, known) = (request.get_ref().name.clone(), Known::of(&request));
+        let name = request.get_ref().name.clone();
         let keyspace = self.find(&*self.service.linearizable().await?, &name)?;
         if keyspace.kind == KeyspaceKind::Strong {
             return Err(Status::failed_precondition(format!(
@@ -336,10 +344,6 @@ impl Rpcs for KeyspaceService {
             )));
         }
         let host = &self.service.host;
-        if !keyspace.members.contains(&host.member_id()) {
-            let keeper = self.members.keeper(&self.service, &keyspace, &known)?;
-            return KeyspaceClient::new(keeper).sync(request).await;
-        }
         let replica = host.eventual(GroupId(keyspace.id)).ok_or_else(errors::keyspace_left)?;
         if let Err(silent) = replica.sync().await.map_err(|failure| errors::failed(&failure))? {
             let silent = host.members().into_iter().find(|member| member.id == silent);
@@ -349,7 +353,7 @@ impl Rpcs for KeyspaceService {
             )));
         }
         let header = self.service.header(self.service.view().revision());
-        let replicas = keyspace.members.len() as u32;
+        let replicas = keyspace.copies() as u32;
         Ok(Response::new(pb::KeyspaceSyncResponse { header, replicas }))
     }
 
@@ -377,7 +381,12 @@ impl Rpcs for KeyspaceService {
         }
         let mut permissions = permissions(&self.service, &known, &view);
         let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
-        let info = self.info(&keyspace, &self.placement());
+        let mut info = self.info(&keyspace, &self.placement());
+        if let Some(eventual) = self.service.host.eventual(GroupId(keyspace.id))
+            && let Ok(Some(usage)) = tokio::time::timeout(SIZE_PATIENCE, eventual.usage()).await
+        {
+            (info.keys, info.bytes) = (Some(usage.keys), Some(usage.bytes));
+        }
         Ok(self.response(pb::KeyspaceInfo { permissions, ..info }))
     }
 

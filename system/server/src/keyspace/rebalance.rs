@@ -4,7 +4,7 @@ use super::placement;
 use crate::service::Service;
 use quorate_base::NodeId;
 use quorate_node::placement::Placement;
-use quorate_store::{Action, KeyspaceChange};
+use quorate_store::Action;
 use std::time::Duration;
 
 /// How often the leader compares the keyspaces with their places.
@@ -33,15 +33,15 @@ async fn round(service: &Service, known: &mut Placement) -> bool {
     *known = placement::current(service, std::mem::take(known));
     let (catalogue, up) = (view.keyspaces(), placement::connected(service));
     let mut is_busy = known.copying(catalogue, &up) > 0;
-    for (id, members) in known.moves(catalogue, &up) {
+    for (id, change) in known.moves(catalogue, &up, service.host.level()) {
         let Some(keyspace) = catalogue.get(id) else { continue };
         tracing::info!(
             keyspace = keyspace.name,
             from = ?keyspace.members,
-            to = ?members,
+            ?change,
             "a keyspace moves"
         );
-        let change = Action::Keyspace(KeyspaceChange::Move { id, members });
+        let change = Action::Keyspace(change);
         let (caller, limit) = (service.host.myself(), service.limits.max_request_bytes);
         // After a failure the next round tries again.
         let moved = service.host.propose(caller, change, limit).await;

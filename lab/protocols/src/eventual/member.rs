@@ -1,0 +1,139 @@
+//! A simulated member: the node of one keyspace, and the follower of the catalogue that opens and removes its replica.
+
+use super::{ORIGIN, replica};
+use bytes::Bytes;
+use quorate_base::{Dice, Input, Instant, NodeId, Out, Protocol, Ticket};
+use quorate_eventual::{Body, Event, Message, Node, Replica, Request};
+use quorate_node::GroupId;
+use quorate_node::catalogue::{Follower, RunningGroup, Step};
+use quorate_store::{KeyspaceChange, KeyspaceKind, Keyspaces, Layout, MemEngine};
+use std::sync::Arc;
+
+/// The group of the keyspace.
+pub const GROUP: GroupId = GroupId(1);
+
+/// What the simulation gives to a member.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MemberRequest {
+    Node(Request),
+    /// The catalogue, as far as this member has it on disk.
+    Catalogue(Arc<Keyspaces>),
+    /// A question that has arrived for the first time.
+    Deliver(NodeId, Message),
+}
+
+/// What a member gives to the simulation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MemberEvent {
+    Node(Event),
+    Propose(KeyspaceChange),
+    /// An update has arrived. The simulation drops its duplicates, as TCP does.
+    Arrived(NodeId, u64, Message),
+}
+
+/// See the module's documentation. An empty entry of the journal removes all entries before it.
+pub struct Member {
+    id: NodeId,
+    pub node: Node<MemEngine>,
+    follower: Follower,
+    is_closing: bool,
+    /// The write that removes the journal.
+    removal: Option<Ticket>,
+    dice: Dice,
+}
+
+impl Member {
+    /// Starts a member that knows only the first layout, besides what its journal has.
+    pub fn start(
+        id: NodeId,
+        first: Layout,
+        journal: &[Bytes],
+        mut dice: Dice,
+        now: Instant,
+    ) -> Member {
+        let node = Node::new(id, NodeId(dice.next_u64()), ORIGIN, first);
+        let follower = Follower::new(id);
+        let mut member = Member { id, node, follower, is_closing: false, removal: None, dice };
+        if let Some(kept) = journal.rsplit(Bytes::is_empty).next().filter(|kept| !kept.is_empty()) {
+            member.open(kept, now);
+        }
+        member
+    }
+
+    fn open(&mut self, journal: &[Bytes], now: Instant) {
+        let start = replica(self.id, journal, Dice::new(self.dice.next_u64()));
+        self.node = self.node.with_replica(start, now).expect("a readable journal");
+    }
+
+    fn step_node(&mut self, now: Instant, input: Input<Node<MemEngine>>, out: &mut Out<Self>) {
+        let mut inner = Out::after(out.last_ticket());
+        self.node.step(now, input, &mut inner);
+        out.absorb(
+            &mut inner,
+            |it| it,
+            |it| it,
+            |event, events| events.push(MemberEvent::Node(event)),
+        );
+    }
+
+    fn follow(&mut self, catalogue: &Arc<Keyspaces>, now: Instant, out: &mut Out<Self>) {
+        let layout = catalogue.get(GROUP.0).expect("the keyspace is never deleted").layout();
+        self.step_node(now, Input::Request(Request::Layout(layout)), out);
+        let running = self.node.replica().map(|replica| {
+            let (kind, finished) = (KeyspaceKind::Eventual, replica.finished());
+            (GROUP, RunningGroup { kind, finished, ..RunningGroup::default() })
+        });
+        for step in self.follower.steps(catalogue, (0, 0), &running.into_iter().collect()) {
+            match step {
+                Step::OpenEventual { .. } => self.open(&[], now),
+                Step::CloseEventual { .. } => self.is_closing = true,
+                Step::Remove { .. } => self.removal = Some(out.write(Bytes::new())),
+                Step::Propose { change, .. } => out.event(MemberEvent::Propose(change)),
+                Step::Open { .. } | Step::Request { .. } | Step::Sync => {
+                    panic!("{step:?} for an eventual keyspace in a durable catalogue")
+                }
+            }
+        }
+        if self.is_closing && self.node.replica().is_some_and(Replica::is_idle) {
+            (self.node, self.is_closing) = (self.node.without_replica(), false);
+            self.follower.closed(GROUP, 0);
+        }
+    }
+}
+
+impl Protocol for Member {
+    type Message = Message;
+    type Request = MemberRequest;
+    type Write = Bytes;
+    type Event = MemberEvent;
+
+    fn step(&mut self, now: Instant, input: Input<Self>, out: &mut Out<Self>) {
+        let input = match input {
+            Input::Request(MemberRequest::Catalogue(catalogue)) => {
+                return self.follow(&catalogue, now, out);
+            }
+            Input::Request(MemberRequest::Node(request)) => Input::Request(request),
+            Input::Request(MemberRequest::Deliver(from, message)) => {
+                Input::Received { from, message }
+            }
+            Input::Received { from, message } => match &message.body {
+                Body::Ask(question) if !question.ask.is_repeatable() => {
+                    return out.event(MemberEvent::Arrived(from, question.id, message));
+                }
+                _ => Input::Received { from, message },
+            },
+            Input::Durable(ticket) => {
+                if self.removal.take_if(|removal| *removal <= ticket).is_some() {
+                    self.follower.removed(GROUP);
+                }
+                Input::Durable(ticket)
+            }
+            Input::Timeout => Input::Timeout,
+        };
+        self.step_node(now, input, out);
+    }
+
+    fn next_timeout(&self) -> Option<Instant> {
+        self.node.next_timeout()
+    }
+}

@@ -1,0 +1,252 @@
+//! One member's part in an eventual keyspace: it routes the questions of its clients, and may have a replica.
+
+use crate::ask::{Question, Told};
+use crate::message::{Body, Event, Message, Request};
+use crate::replica::{Replica, Start};
+use crate::router::{Action, Router};
+use bytes::Bytes;
+use quorate_base::{Input, Instant, NodeId, Out, Protocol, mutant};
+use quorate_engine::{Engine, EngineError};
+use quorate_quorum::Usage;
+use quorate_ring::Layout;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+/// The ids of the host are smaller than the ids that routed questions get in the replica.
+const ROUTED: u64 = 1 << 63;
+/// The shortest pause between two layouts that a node sends to a peer with another epoch.
+const LAYOUT_PAUSE: Duration = Duration::from_millis(50);
+/// The most messages that wait until the replica of a new owner is open.
+const EARLY_MESSAGES: usize = 1_024;
+
+/// A node of an eventual keyspace. The [crate's documentation](crate#moves) explains layouts and epochs.
+///
+/// The host appends the writes to a journal, and gives the entries that the engine has not synced to the next [`Start`].
+pub struct Node<E: Engine> {
+    id: NodeId,
+    layout: Layout,
+    limits: Usage,
+    router: Router,
+    replica: Option<Replica<E>>,
+    /// The replica has yet to hear of the layout and the suspects.
+    is_starting: bool,
+    /// Messages for a replica that is not open yet.
+    early: Vec<(NodeId, Message)>,
+    /// The senders and ids of routed questions, by their ids in the replica.
+    serving: BTreeMap<u64, (NodeId, u64)>,
+    last_id: u64,
+    /// When each peer may get the layout again.
+    layout_pauses: BTreeMap<NodeId, Instant>,
+}
+
+impl<E: Engine> fmt::Debug for Node<E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node").field("id", &self.id).field("layout", &self.layout).finish()
+    }
+}
+
+impl<E: Engine> Node<E> {
+    /// A node without a replica. `run` is 64 random bits, and `origin` the time of day at `Instant(0)`.
+    pub fn new(id: NodeId, run: NodeId, origin: Duration, layout: Layout) -> Node<E> {
+        Node {
+            id,
+            layout,
+            limits: Usage::default(),
+            router: Router::new(run, origin),
+            replica: None,
+            is_starting: false,
+            early: Vec::new(),
+            serving: BTreeMap::new(),
+            last_id: ROUTED,
+            layout_pauses: BTreeMap::new(),
+        }
+    }
+
+    /// This node without its replica. Routed questions go on. The host first waits until the replica [is idle](Replica::is_idle).
+    pub fn without_replica(&self) -> Node<E> {
+        let (limits, router) = (self.limits, self.router.clone());
+        Node {
+            limits,
+            router,
+            ..Node::new(self.id, NodeId(0), Duration::ZERO, self.layout.clone())
+        }
+    }
+
+    /// This node with a replica. Routed questions go on.
+    ///
+    /// # Errors
+    /// The engine or the journal cannot be read.
+    pub fn with_replica(&self, start: Start<E>, now: Instant) -> Result<Node<E>, EngineError> {
+        let replica = Replica::start(start, &self.layout, now)?;
+        let (layout, early) = (replica.layout().clone(), self.early.clone());
+        Ok(Node {
+            replica: Some(replica),
+            is_starting: true,
+            layout,
+            early,
+            ..self.without_replica()
+        })
+    }
+
+    /// The newest layout that this node knows.
+    pub fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    /// The replica.
+    pub fn replica(&self) -> Option<&Replica<E>> {
+        self.replica.as_ref()
+    }
+
+    fn send(&self, to: NodeId, body: Body, out: &mut Out<Self>) {
+        out.send(to, Message { epoch: self.layout.epoch, body });
+    }
+
+    fn adopt(&mut self, layout: Layout, now: Instant, out: &mut Out<Self>) {
+        if layout.epoch > self.layout.epoch {
+            self.layout = layout;
+            self.layout_pauses.clear();
+            self.early.clear();
+            if let Some(replica) = &mut self.replica {
+                replica.adopt(&self.layout, now, out);
+            }
+        }
+    }
+
+    fn request(&mut self, request: Request, now: Instant, out: &mut Out<Self>) {
+        match request {
+            Request::Ask(question) => {
+                let owners = self.layout.owners_of(&question.key);
+                match &mut self.replica {
+                    Some(replica) if !owners.is_moving() && owners.next.contains(&self.id) => {
+                        replica.ask(question, self.limits, now, out);
+                    }
+                    _ => self.router.add(question, None, self.layout.epoch, now),
+                }
+            }
+            Request::AskNode(node, question) => {
+                self.router.add(question, Some(node), self.layout.epoch, now)
+            }
+            Request::Layout(layout) => self.adopt(layout, now, out),
+            Request::Limits(limits) => self.limits = limits,
+            Request::Suspects(mut suspects) => {
+                suspects.remove(&self.id);
+                if let Some(replica) = &mut self.replica {
+                    replica.suspect(&suspects, now, out);
+                }
+                self.router.suspects = suspects;
+            }
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, now: Instant, out: &mut Out<Self>) {
+        let Message { epoch, body } = message;
+        self.router.heard(from);
+        if let Body::Layout(layout) = &body {
+            self.adopt(layout.clone(), now, out);
+        }
+        let is_current = epoch == self.layout.epoch;
+        // A peer with an older layout adopts this one. A peer with a newer layout answers with its own.
+        if !is_current && self.layout_pauses.get(&from).is_none_or(|until| *until <= now) {
+            self.layout_pauses.insert(from, now + LAYOUT_PAUSE);
+            self.send(from, Body::Layout(self.layout.clone()), out);
+        }
+        match (body, &mut self.replica) {
+            (Body::Layout(_), _) => {}
+            (Body::Told { id, told: Told::Page(page) }, Some(replica))
+                if replica.awaits_page(id) =>
+            {
+                replica.merge_page(id, page, now, out);
+            }
+            (Body::Told { id, told }, _) => self.answer(self.id, id, told, now, out),
+            (Body::Ask(question), _) if is_current => self.serve(from, question, now, out),
+            (Body::Ask(question), _) => self.answer(from, question.id, Told::Moved, now, out),
+            (Body::Plain(_) | Body::Serial(_), _)
+                if !is_current && !mutant!(EVENTUAL_724_OTHER_EPOCHS_ARE_SERVED) => {}
+            (Body::Plain(message), Some(replica)) => {
+                replica.step_plain(Input::Received { from, message }, now, out);
+            }
+            (Body::Serial(message), Some(replica)) => {
+                replica.step_serial(Input::Received { from, message }, now, out);
+            }
+            (body @ (Body::Plain(_) | Body::Serial(_)), None) => {
+                if self.early.len() < EARLY_MESSAGES {
+                    self.early.push((from, Message { epoch, body }));
+                }
+            }
+        }
+    }
+
+    /// Gives the replica a question that this node or a peer has routed to it.
+    fn serve(&mut self, from: NodeId, question: Question, now: Instant, out: &mut Out<Self>) {
+        let Some(replica) = &mut self.replica else {
+            return self.answer(from, question.id, Told::Moved, now, out);
+        };
+        self.last_id += 1;
+        self.serving.insert(self.last_id, (from, question.id));
+        replica.ask(Question { id: self.last_id, ..question }, self.limits, now, out);
+    }
+
+    /// Returns an answer to the router that asked.
+    fn answer(&mut self, to: NodeId, id: u64, told: Told, now: Instant, out: &mut Out<Self>) {
+        if to != self.id {
+            self.send(to, Body::Told { id, told }, out);
+        } else if let Some((id, told)) = self.router.answered(id, told, now) {
+            out.event(Event::Told { id, told });
+        }
+    }
+
+    /// Sends the questions that are due, and the answers of the replica.
+    fn flush(&mut self, now: Instant, out: &mut Out<Self>) {
+        let local = self.replica.as_ref().map(|_| self.id);
+        while let Some(action) = self.router.next(&self.layout, local, now) {
+            match action {
+                Action::Send(to, question) if to == self.id => self.serve(to, question, now, out),
+                Action::Send(to, question) => self.send(to, Body::Ask(question), out),
+                Action::Answer(id, told) => out.event(Event::Told { id, told }),
+            }
+        }
+        while let Some((id, told)) = self.replica.as_mut().and_then(Replica::next_answer) {
+            match self.serving.remove(&id) {
+                Some((to, id)) => self.answer(to, id, told, now, out),
+                None => out.event(Event::Told { id, told }),
+            }
+        }
+    }
+}
+
+impl<E: Engine> Protocol for Node<E> {
+    type Message = Message;
+    type Request = Request;
+    type Write = Bytes;
+    type Event = Event;
+
+    fn step(&mut self, now: Instant, input: Input<Self>, out: &mut Out<Self>) {
+        if std::mem::take(&mut self.is_starting)
+            && let Some(replica) = &mut self.replica
+        {
+            replica.adopt(&self.layout, now, out);
+            replica.suspect(&self.router.suspects, now, out);
+            for (from, message) in std::mem::take(&mut self.early) {
+                self.receive(from, message, now, out);
+            }
+        }
+        match (input, &mut self.replica) {
+            (Input::Request(request), _) => self.request(request, now, out),
+            (Input::Received { from, message }, _) => self.receive(from, message, now, out),
+            (Input::Durable(ticket), Some(replica)) => replica.durable(ticket, now, out),
+            (Input::Timeout, Some(replica)) => replica.wake(now, out),
+            (Input::Durable(_) | Input::Timeout, None) => {}
+        }
+        self.flush(now, out);
+    }
+
+    fn next_timeout(&self) -> Option<Instant> {
+        let replica = self.replica.as_ref().and_then(Replica::wakes);
+        [self.is_starting.then_some(Instant(0)), replica, self.router.wakes()]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+}

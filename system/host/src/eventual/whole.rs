@@ -1,0 +1,219 @@
+//! Requests that concern a whole eventual keyspace: scans, backups, sizes and synchronization.
+
+use super::handle::failure;
+use super::{Eventual, KeyState, Usage, Value};
+use crate::Failure;
+use bytes::{Buf, BufMut, Bytes};
+use quorate_base::NodeId;
+use quorate_eventual::{Ask, Page, Status, Told, export, read_all};
+use quorate_quorum::KeyRange;
+use quorate_ring::{Layout, Owners, Phase, partition};
+use quorate_store::PARTITION_LEVEL;
+use std::borrow::Cow;
+use std::time::Duration;
+
+/// The most keys in one answer to a scan.
+const SCANNED: usize = 1_000;
+/// The pause between two questions about the progress of a synchronization.
+const POLL: Duration = Duration::from_millis(20);
+
+/// How far a backup has come.
+#[derive(Default)]
+struct Cursor {
+    /// The plain keys are done.
+    is_serial: bool,
+    /// Members that did not answer. They are asked again only if the others are too few.
+    silent: Vec<NodeId>,
+    /// The next hashed key.
+    start: Bytes,
+}
+
+impl Cursor {
+    fn encode(&self) -> Bytes {
+        let mut bytes = vec![u8::from(self.is_serial)];
+        bytes.put_u32(self.silent.len() as u32);
+        self.silent.iter().for_each(|member| bytes.put_u64(member.0));
+        [&bytes[..], &self.start].concat().into()
+    }
+
+    fn decode(mut bytes: Bytes) -> Option<Cursor> {
+        let (is_serial, count) = (bytes.try_get_u8().ok()? == 1, bytes.try_get_u32().ok()?);
+        let silent =
+            (0..count).map(|_| bytes.try_get_u64().ok().map(NodeId)).collect::<Option<_>>()?;
+        Some(Cursor { is_serial, silent, start: bytes })
+    }
+}
+
+fn unreadable(error: impl ToString) -> Failure {
+    Failure::State(error.to_string())
+}
+
+impl Eventual {
+    /// Visits keys in the order of their hashes, each as one replica has it: at least `most` keys from a cursor on, and all with the last hash among them.
+    /// Returns the next cursor, which is 0 at the end.
+    ///
+    /// # Errors
+    /// The state cannot be read, or no replica answers in time.
+    pub async fn scan(
+        &self,
+        cursor: u64,
+        most: usize,
+        now: Duration,
+        mut visit: impl FnMut(Bytes, Cow<'_, Value>),
+    ) -> Result<u64, Failure> {
+        let start = u32::try_from(cursor).unwrap_or(u32::MAX).to_be_bytes();
+        let mut start = Bytes::copy_from_slice(&start);
+        let (mut seen, mut last) = (0, None);
+        // Returns the next cursor if these are enough keys.
+        let mut take = |key: &Bytes, state: &KeyState<Value>| {
+            let hash = u32::from_be_bytes(key[..4].try_into().expect("a hash"));
+            if seen >= most && last != Some(hash) {
+                return Some(u64::from(hash));
+            }
+            (seen, last) = (seen + 1, Some(hash));
+            if let Some(value) = state.value(now) {
+                visit(key.slice(4..), value);
+            }
+            None
+        };
+        let published = self.group.published.load_full();
+        let has_all = |at| published.layout.current.owners(at).contains(&self.me);
+        if let Some(view) = published.view.as_ref().filter(|_| (0..=u8::MAX).all(has_all)) {
+            for pair in read_all(view, &KeyRange { start, end: None }, self.is_serial) {
+                let (key, state) = pair.map_err(unreadable)?;
+                if let Some(next) = take(&key, &state) {
+                    return Ok(next);
+                }
+            }
+            return Ok(0);
+        }
+        loop {
+            let scan =
+                Ask::Scan { most: most.saturating_add(1).min(SCANNED), is_serial: self.is_serial };
+            start = match self.begin(None, start, scan)?.0.await {
+                Ok(Told::ContinueAt(next)) => next,
+                Ok(Told::Keys(keys)) => {
+                    let Some((last, _)) = keys.last() else { return Ok(0) };
+                    if let Some(next) = keys.iter().find_map(|(key, state)| take(key, state)) {
+                        return Ok(next);
+                    }
+                    [&last[..], &[0]].concat().into()
+                }
+                other => return Err(failure(other)),
+            };
+        }
+    }
+
+    /// The next entries of a backup, and the cursor of the rest. The first cursor is empty. Each entry is merged from all replicas that answer.
+    ///
+    /// # Errors
+    /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write.
+    pub async fn export(&self, cursor: Bytes) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
+        let mut cursor = Cursor::decode(cursor).unwrap_or_default();
+        let (pages, end) = self.pages(&mut cursor).await?;
+        let (entries, rest) = export(&pages, cursor.is_serial).map_err(unreadable)?;
+        let next = match rest.or(end) {
+            Some(start) => Some(Cursor { start, ..cursor }),
+            None if cursor.is_serial => None,
+            None => Some(Cursor { is_serial: true, start: Bytes::new(), ..cursor }),
+        };
+        Ok((entries, next.map(|next| next.encode())))
+    }
+
+    /// The pages at a cursor, from so many replicas that each write quorum has one of them. Also returns the first key that has other owners.
+    async fn pages(&self, cursor: &mut Cursor) -> Result<(Vec<Page>, Option<Bytes>), Failure> {
+        loop {
+            let (layout, is_serial) = (self.layout(), cursor.is_serial);
+            let owners = layout.owners_of(&cursor.start);
+            let end = (partition(&cursor.start)..=u8::MAX).find(|at| layout.owners(*at) != owners);
+            let end = end.map(|at| Bytes::from(vec![at]));
+            let asks_all = cursor.silent.is_empty();
+            let asked: Vec<_> = owners.serving().filter(|it| !cursor.silent.contains(it)).collect();
+            let ask = Ask::Page { end: end.clone(), is_serial, unless: None };
+            let mut pages = Vec::new();
+            for (member, told) in self.ask_each(asked, &cursor.start, &ask).await? {
+                match told {
+                    Told::Page(page) => pages.push(page),
+                    _ => cursor.silent.push(member),
+                }
+            }
+            let copies = layout.current.copies();
+            let is_majority = is_serial || self.quorums.1 == Owners::MAJORITY;
+            let written = if is_majority { copies / 2 + 1 } else { self.quorums.1.min(copies) };
+            let is_enough = pages.len() >= (copies + 1 - written).min(owners.serving().count());
+            match self.layout().epoch == layout.epoch {
+                true if is_enough => return Ok((pages, end)),
+                true if asks_all => return Err(Failure::Timeout),
+                _ => cursor.silent.clear(),
+            }
+        }
+    }
+
+    /// Lets each replica compare its keys with all its peers. Returns when all have done so, or with a member that does not answer.
+    ///
+    /// # Errors
+    /// This member stops, or some member runs an older build.
+    pub async fn sync(&self) -> Result<Result<(), NodeId>, Failure> {
+        let mut begins_sync = true;
+        loop {
+            let (layout, ask) = (self.layout(), Ask::Status { begins_sync });
+            let answers = self.ask_each(layout.nodes(), &Bytes::new(), &ask).await?;
+            // A new layout begins the comparisons again by itself.
+            let is_current = self.layout().epoch == layout.epoch;
+            let mut is_done = is_current && layout.phase == Phase::Settled;
+            for (member, told) in answers.into_iter().filter(|_| is_current) {
+                match told {
+                    Told::Status(Status { unreachable: Some(peer), .. }) => return Ok(Err(peer)),
+                    Told::Status(status) => is_done &= status.is_synced,
+                    _ => return Ok(Err(member)),
+                }
+            }
+            if is_done {
+                return Ok(Ok(()));
+            }
+            begins_sync = false;
+            tokio::time::sleep(POLL).await;
+        }
+    }
+
+    /// The size of the keyspace: the sum of all replicas, divided by the number of copies. `None` during a move, or if a member does not answer.
+    pub async fn usage(&self) -> Option<Usage> {
+        let layout = Some(self.layout()).filter(|layout| layout.phase == Phase::Settled)?;
+        let (ask, mut sum) = (Ask::Status { begins_sync: false }, Usage::default());
+        for (_, told) in self.ask_each(layout.nodes(), &Bytes::new(), &ask).await.ok()? {
+            let Told::Status(status) = told else { return None };
+            sum = sum.plus(status.usage);
+        }
+        let copies = layout.current.copies() as u64;
+        Some(Usage { keys: sum.keys.div_ceil(copies), bytes: sum.bytes.div_ceil(copies) })
+    }
+
+    /// The size of this member's replica, if it has one.
+    pub fn local_usage(&self) -> Option<Usage> {
+        let published = self.group.published.load();
+        published.view.as_ref().map(|_| published.usage)
+    }
+
+    fn layout(&self) -> Layout {
+        self.group.published.load().layout.clone()
+    }
+
+    /// Asks several members at the same time.
+    async fn ask_each(
+        &self,
+        members: impl IntoIterator<Item = NodeId>,
+        key: &Bytes,
+        ask: &Ask,
+    ) -> Result<Vec<(NodeId, Told)>, Failure> {
+        if self.level < PARTITION_LEVEL {
+            return Err(Failure::NotCapable { needed: PARTITION_LEVEL, level: self.level });
+        }
+        let begin = |member| Ok((member, self.begin(Some(member), key.clone(), ask.clone())?));
+        let begun = members.into_iter().map(begin).collect::<Result<Vec<_>, Failure>>()?;
+        let mut answers = Vec::new();
+        for (member, waiting) in begun {
+            answers.push((member, waiting.0.await.map_err(|_| Failure::Stopped)?));
+        }
+        Ok(answers)
+    }
+}
