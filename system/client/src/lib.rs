@@ -73,6 +73,7 @@ struct Shared {
     options: Options,
     picker: picker::Picker,
     token: Mutex<Option<MetadataValue<Ascii>>>,
+    idle_series: data::IdleSeries,
 }
 
 impl Client {
@@ -82,7 +83,8 @@ impl Client {
     /// [`Error::Settings`] if there is no endpoint, or an endpoint cannot be parsed.
     pub fn new(options: Options) -> Result<Self, Error> {
         let picker = picker::Picker::new(&options)?;
-        let shared = Arc::new(Shared { options, picker, token: Mutex::new(None) });
+        let idle_series = data::IdleSeries::default();
+        let shared = Arc::new(Shared { options, picker, token: Mutex::new(None), idle_series });
         Ok(Self { shared, keyspace: None })
     }
 

@@ -11,6 +11,9 @@ use crate::native::v1::{Failure, Outcome};
 /// The type of the detail, as `google.protobuf.Any` names it.
 pub const TYPE_URL: &str = "type.googleapis.com/quorate.v1.Failure";
 
+/// How the message of a FAILED_PRECONDITION begins if the operation does not fit the value of its key.
+pub const REFUSED_BY_KEY: &str = "quorate: key ";
+
 /// `google.rpc.Status`.
 #[derive(Clone, PartialEq, Message)]
 struct RpcStatus {

@@ -1,7 +1,7 @@
 //! The kind and the settings of keyspaces, between the catalogue and the messages of `quorate.v1.Keyspace`.
 
 use crate::native::v1 as pb;
-use quorate_store::{KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange};
+use quorate_store::{Conflicts, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange};
 
 impl From<KeyspaceKind> for pb::KeyspaceKind {
     fn from(kind: KeyspaceKind) -> pb::KeyspaceKind {
@@ -21,6 +21,32 @@ impl From<pb::KeyspaceKind> for KeyspaceKind {
     }
 }
 
+impl From<Conflicts> for pb::Conflicts {
+    fn from(rule: Conflicts) -> Self {
+        match rule {
+            Conflicts::LastWriter => Self::LastWriter,
+            Conflicts::Siblings => Self::Siblings,
+            Conflicts::Max => Self::Max,
+            Conflicts::Min => Self::Min,
+            Conflicts::Sum => Self::Sum,
+            Conflicts::Union => Self::Union,
+        }
+    }
+}
+
+impl From<pb::Conflicts> for Conflicts {
+    fn from(rule: pb::Conflicts) -> Self {
+        match rule {
+            pb::Conflicts::LastWriter => Self::LastWriter,
+            pb::Conflicts::Siblings => Self::Siblings,
+            pb::Conflicts::Max => Self::Max,
+            pb::Conflicts::Min => Self::Min,
+            pb::Conflicts::Sum => Self::Sum,
+            pb::Conflicts::Union => Self::Union,
+        }
+    }
+}
+
 impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
     fn from(settings: &KeyspaceSettings) -> pb::KeyspaceSettings {
         let KeyspaceSettings {
@@ -32,7 +58,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             max_requests,
             write,
             read,
-            conflicts: _,
+            conflicts,
         } = *settings;
         pb::KeyspaceSettings {
             replicas,
@@ -43,6 +69,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             max_requests,
             write,
             read,
+            conflicts: pb::Conflicts::from(conflicts).into(),
         }
     }
 }
@@ -58,6 +85,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             max_requests,
             write,
             read,
+            conflicts: _,
         } = settings;
         KeyspaceSettings {
             replicas,
@@ -68,7 +96,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             max_requests,
             write,
             read,
-            conflicts: Default::default(),
+            conflicts: settings.conflicts().into(),
         }
     }
 }

@@ -94,18 +94,32 @@ impl v1::Item {
     /// The members, if the key has a set.
     #[must_use]
     pub fn members(&self) -> Option<&[Bytes]> {
-        match &self.collection {
-            Some(v1::item::Collection::Members(set)) => Some(&set.members),
-            Some(v1::item::Collection::Fields(_)) | None => None,
-        }
+        let Some(v1::item::Collection::Members(set)) = &self.collection else { return None };
+        Some(&set.members)
     }
 
     /// The fields, if the key has a hash.
     #[must_use]
     pub fn fields(&self) -> Option<&[v1::Field]> {
+        let Some(v1::item::Collection::Fields(hash)) = &self.collection else { return None };
+        Some(&hash.fields)
+    }
+
+    /// Whether the flag is enabled, if the key has a flag.
+    #[must_use]
+    pub fn flag(&self) -> Option<bool> {
+        let Some(v1::item::Collection::Flag(is_enabled)) = self.collection else { return None };
+        Some(is_enabled)
+    }
+
+    /// The one value of the key, or its siblings. Empty for a set, a hash and a flag.
+    #[must_use]
+    pub fn values(&self) -> &[Bytes] {
+        use v1::item::Collection::{Fields, Flag, Members, Siblings};
         match &self.collection {
-            Some(v1::item::Collection::Fields(hash)) => Some(&hash.fields),
-            Some(v1::item::Collection::Members(_)) | None => None,
+            None => std::slice::from_ref(&self.value),
+            Some(Siblings(siblings)) => &siblings.values,
+            Some(Members(_) | Fields(_) | Flag(_)) => &[],
         }
     }
 }

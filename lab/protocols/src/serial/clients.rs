@@ -137,7 +137,9 @@ impl Clients {
             SerialOperation::Once { .. } => unreachable!("these clients choose no ids"),
         };
         let (kind, answer) = match outcome {
-            SerialOutcome::Unknown => (Kind::Info, Value::Nil),
+            SerialOutcome::Unknown | SerialOutcome::Done(SerialAnswer::Forgotten) => {
+                (Kind::Info, Value::Nil)
+            }
             SerialOutcome::Done(SerialAnswer::Differs) => (Kind::Fail, Value::Nil),
             SerialOutcome::Done(SerialAnswer::Answer(_)) => (Kind::Ok, Value::Nil),
             SerialOutcome::Done(SerialAnswer::Value(found)) => {

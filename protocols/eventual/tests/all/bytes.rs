@@ -111,7 +111,7 @@ fn bytes_on_disk_and_on_the_network_stay_the_same() {
 #[test]
 fn states_have_one_form_in_bytes() {
     for seed in 0..50 {
-        let (_, states) = history(seed);
+        let states = [history(seed).1, crate::conflicts::history(seed).1].concat();
         for state in &states {
             let bytes = Bytes::from(encode_state(state));
             assert_eq!(decode_state(&bytes).as_ref(), Ok(state), "seed {seed}");

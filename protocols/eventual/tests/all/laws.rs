@@ -1,7 +1,7 @@
 //! The laws: what replicas agree on after each of them changed the same key.
 
-use crate::random;
 use crate::replica::{NOW, Replica, SECOND, add_to_field, bytes, put, put_field, synchronize};
+use crate::{conflicts, random};
 use quorate_base::Dice;
 use quorate_eventual::{Answer, ExpireIf, Expiry, KeyState, OnlyIf, Operation, Value};
 use std::time::Duration;
@@ -10,12 +10,16 @@ use std::time::Duration;
 pub type Law = fn(u64) -> Result<(), String>;
 
 /// Every law with its name.
-pub const LAWS: [(&str, Law); 5] = [
+pub const LAWS: [(&str, Law); 9] = [
     ("lattice", lattice),
     ("counts", counts),
     ("removals", removals),
     ("expiry", expiry),
     ("later-writes-win", later_writes_win),
+    ("lattice-of-siblings", |seed| is_lattice(conflicts::history(seed), seed)),
+    ("siblings", conflicts::siblings),
+    ("expired-siblings", conflicts::expired_siblings),
+    ("flags", conflicts::flags),
 ];
 
 /// The number of seeds for each law.
@@ -30,7 +34,11 @@ fn the_laws_hold() {
     }
 }
 
-fn same<T: PartialEq + std::fmt::Debug>(what: &str, found: T, expected: T) -> Result<(), String> {
+pub fn same<T: PartialEq + std::fmt::Debug>(
+    what: &str,
+    found: T,
+    expected: T,
+) -> Result<(), String> {
     if found == expected { Ok(()) } else { Err(format!("{what}: {found:?}, not {expected:?}")) }
 }
 
@@ -42,7 +50,14 @@ fn merged(a: &KeyState<Value>, b: &KeyState<Value>) -> KeyState<Value> {
 
 /// Runs a history: three replicas apply random operations at one key, and merge changes and whole states that are late, repeated or lost.
 /// Returns all states and changes.
-pub fn history(seed: u64) -> (Vec<Replica>, Vec<KeyState<Value>>) {
+pub fn history(seed: u64) -> History {
+    history_of(seed, random::operation)
+}
+
+/// The replicas at the end, and all states and changes.
+pub type History = (Vec<Replica>, Vec<KeyState<Value>>);
+
+pub fn history_of(seed: u64, operation: impl Fn(&mut Dice, &[Duration]) -> Operation) -> History {
     let mut dice = Dice::new(seed);
     let mut replicas = [1, 2, 3].map(Replica::new).to_vec();
     let mut seen = Vec::new();
@@ -51,7 +66,7 @@ pub fn history(seed: u64) -> (Vec<Replica>, Vec<KeyState<Value>>) {
         let replica = &mut replicas[dice.below(3) as usize];
         if dice.below(3) > 0 || seen.is_empty() {
             let times = [time - SECOND, time + SECOND * 3, time + SECOND * 100];
-            seen.extend(replica.apply(&random::operation(&mut dice, &times), time).1);
+            seen.extend(replica.apply(&operation(&mut dice, &times), time).1);
         } else {
             replica.receive(&seen[dice.below(seen.len() as u64) as usize]);
         }
@@ -62,7 +77,10 @@ pub fn history(seed: u64) -> (Vec<Replica>, Vec<KeyState<Value>>) {
 
 /// A merge is a least upper bound, so replicas that know the same changes are equal.
 fn lattice(seed: u64) -> Result<(), String> {
-    let (mut replicas, seen) = history(seed);
+    is_lattice(history(seed), seed)
+}
+
+fn is_lattice((mut replicas, seen): History, seed: u64) -> Result<(), String> {
     let mut dice = Dice::new(!seed);
     let mut any = || &seen[dice.below(seen.len() as u64) as usize];
     for _ in 0..200 {

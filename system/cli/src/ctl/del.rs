@@ -7,7 +7,7 @@ use clap::Args;
 use quorate_client::etcd::etcdserverpb::DeleteRangeRequest;
 
 use super::answers;
-use super::eventual::{self, Compare, Sort, Write, unless_eventual};
+use super::eventual::{self, Terms, unless_eventual};
 use super::failure::Failure;
 use super::get::interval;
 use super::global::Global;
@@ -39,11 +39,7 @@ pub struct Arguments {
     #[arg(long)]
     range: bool,
     #[command(flatten)]
-    write: Write,
-    #[command(flatten)]
-    compare: Compare,
-    #[command(flatten)]
-    sort: Sort,
+    terms: Terms,
 }
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
@@ -51,7 +47,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         [key, end] if !arguments.range => Some((key.clone(), end.clone())),
         _ => None,
     };
-    let replicas = (arguments.write.write, arguments.compare.read, arguments.sort);
+    let terms = arguments.terms.clone();
     let request = arguments.request()?;
     let mut output = global.output()?;
     if let Some((key, end)) = ends {
@@ -62,15 +58,13 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         tokio::time::sleep(SECOND_THOUGHTS).await;
     }
     let client = global.client()?;
-    let answer = match replicas {
-        (0, 0, Sort { serial: false }) => {
-            unless_eventual(client.delete_range(request.clone()).await)?
-        }
-        _chosen => None,
+    let answer = match terms.are_chosen() {
+        true => None,
+        false => unless_eventual(client.delete_range(request.clone()).await)?,
     };
     match answer {
         Some(answer) => answers::delete(&mut output, &answer)?,
-        None => eventual::delete(&mut output, &client, request, replicas).await?,
+        None => eventual::delete(&mut output, &client, request, terms).await?,
     }
     output.flush()
 }

@@ -4,16 +4,16 @@
 //! call.
 
 use clap::Args;
-use quorate_client::data::Read;
+use clap::builder::NonEmptyStringValueParser;
 use quorate_client::etcd::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
 use quorate_client::etcd::mvccpb::KeyValue;
-use quorate_client::native::operation_result::Kind;
 use quorate_client::native::{
-    DataDeleteRequest, DataPutRequest, DataScanRequest, Field, Item, Keys, Level, Operation, Served,
+    DataDeleteRequest, DataGetResponse, DataPutRequest, DataPutResponse, DataScanRequest, Field,
+    Item, Keys, Level, Served,
 };
 use quorate_client::{Client, Error, FROM_KEY, WriteError};
 
-use super::failure::{ERROR, Failure};
+use super::failure::{Failure, LOST_RACE};
 use super::json::{self, Object};
 use super::output::{Format, Output};
 
@@ -48,6 +48,27 @@ impl Sort {
     }
 }
 
+/// The flags of `put` and `del` that only eventual keyspaces have.
+#[derive(Debug, Clone, Args)]
+pub struct Terms {
+    #[command(flatten)]
+    write: Write,
+    #[command(flatten)]
+    compare: Compare,
+    #[command(flatten)]
+    sort: Sort,
+    /// Of a keyspace with a rule for conflicts: replace only the values that `get -w json` printed with this context
+    #[arg(long, conflicts_with = "serial", value_parser = NonEmptyStringValueParser::new())]
+    context: Option<String>,
+}
+
+impl Terms {
+    /// True if the command has one of the flags.
+    pub fn are_chosen(&self) -> bool {
+        self.write.write > 0 || self.compare.read > 0 || self.sort.serial || self.context.is_some()
+    }
+}
+
 /// The answer of etcd's API; `None` if the keyspace is eventual.
 ///
 /// # Errors
@@ -62,6 +83,9 @@ pub fn unless_eventual<T>(answer: Result<T, Error>) -> Result<Option<T>, Failure
 
 impl From<WriteError> for Failure {
     fn from(error: WriteError) -> Self {
+        if error.is_conflict() {
+            return Self::call(LOST_RACE, error.reason());
+        }
         error.reason().clone().into()
     }
 }
@@ -95,10 +119,16 @@ pub async fn get(
         false => data,
     };
     if end.is_empty() {
-        let Read { value, served } = data.get(start).await?;
+        let DataGetResponse { served, item, context } = data.get_response(start).await?;
         let bare = |item: Item| Item { key: item.key, ..Item::default() };
-        let item = value.map(|item| if keys_only { bare(item) } else { item });
-        return items(output, &served, item.as_slice());
+        let item = item.map(|item| if keys_only { bare(item) } else { item });
+        let count = item.as_ref().map_or(0, |item| item.values().len());
+        if count > 1 && output.format == Format::Simple {
+            eprintln!(
+                "The key has {count} concurrent values. Replace them with: put --context {context}"
+            );
+        }
+        return items(output, &served.unwrap_or_default(), item.as_slice(), &context);
     }
     if read > 0 {
         return Err(Failure::arguments("--read is for single keys: several come from one replica"));
@@ -113,7 +143,7 @@ pub async fn get(
         data.scan_request(DataScanRequest { keys, limit, keys_only, ..Default::default() });
     let mut found = scan.rest().await?;
     found.sort_by(|one, other| one.key.cmp(&other.key));
-    items(output, &scan.served().cloned().unwrap_or_default(), &found)
+    items(output, &scan.served().cloned().unwrap_or_default(), &found, "")
 }
 
 /// Writes a key.
@@ -124,7 +154,7 @@ pub async fn put(
     output: &mut Output,
     client: &Client,
     request: PutRequest,
-    (write_replicas, sort): (u32, Sort),
+    terms: Terms,
 ) -> Result<(), Failure> {
     let PutRequest { key, value, lease, prev_kv, ignore_value, ignore_lease } = request;
     if prev_kv || ignore_value || ignore_lease {
@@ -132,9 +162,24 @@ pub async fn put(
             "--prev-kv, --ignore-value and --ignore-lease are for strong keyspaces, and this one is eventual",
         ));
     }
-    let level = sort.level();
-    let put = DataPutRequest { key, value, lease, level, write_replicas, ..Default::default() };
-    let Kind::Put(answer) = run(client, put).await? else { return Err(unexpected()) };
+    let put = DataPutRequest {
+        key,
+        value,
+        lease,
+        level: terms.sort.level(),
+        write_replicas: terms.write.write,
+        read_replicas: terms.compare.read,
+        context: terms.context.unwrap_or_default(),
+        ..Default::default()
+    };
+    written(output, client.data().put_response(put).await?)
+}
+
+/// Prints the answer to a write.
+///
+/// # Errors
+/// The format is not supported.
+pub fn written(output: &mut Output, answer: DataPutResponse) -> Result<(), Failure> {
     match output.format {
         Format::Simple => output.line("OK"),
         Format::Fields => fields_of(output, &answer.served.unwrap_or_default()),
@@ -155,7 +200,7 @@ pub async fn delete(
     output: &mut Output,
     client: &Client,
     request: DeleteRangeRequest,
-    (write_replicas, read_replicas, sort): (u32, u32, Sort),
+    terms: Terms,
 ) -> Result<(), Failure> {
     let DeleteRangeRequest { key, range_end, prev_kv } = request;
     if prev_kv || !range_end.is_empty() {
@@ -163,31 +208,27 @@ pub async fn delete(
             "--prev-kv and ranges are for strong keyspaces, and this one is eventual: delete one key after the other",
         ));
     }
-    let terms = DataDeleteRequest { write_replicas, read_replicas, ..Default::default() };
-    let delete = DataDeleteRequest { key, level: sort.level(), ..terms };
-    let Kind::Delete(answer) = run(client, delete).await? else { return Err(unexpected()) };
+    let delete = DataDeleteRequest {
+        key,
+        level: terms.sort.level(),
+        write_replicas: terms.write.write,
+        read_replicas: terms.compare.read,
+        context: terms.context.unwrap_or_default(),
+        ..Default::default()
+    };
+    let answer = client.data().delete_response(delete).await?;
     let deleted = u8::from(answer.existed);
-    number(output, "deleted", deleted.into(), answer.served.as_ref(), &answer)
+    number(output, "deleted", deleted, answer.served.as_ref(), &answer)
 }
 
-/// Runs one operation. The result says how it was served.
-async fn run(client: &Client, operation: impl Into<Operation>) -> Result<Kind, Failure> {
-    let results = client.data().batch(vec![operation.into()]).await?;
-    Ok(results.into_iter().next().ok_or_else(unexpected)??)
-}
-
-fn unexpected() -> Failure {
-    Failure::new(ERROR, "the member answered another question")
-}
-
-/// Prints the number that an answer has, and how it was served.
+/// Prints the number or truth value that an answer has, and how it was served.
 ///
 /// # Errors
 /// The format is not supported.
 pub fn number(
     output: &mut Output,
     name: &str,
-    number: i64,
+    number: impl std::fmt::Display,
     how: Option<&Served>,
     answer: &impl prost::Message,
 ) -> Result<(), Failure> {
@@ -208,15 +249,23 @@ pub fn number(
     Ok(())
 }
 
-/// Prints keys with their values.
+/// Prints keys with their values, and the context of the read unless it is empty.
 ///
 /// # Errors
 /// The format is not supported.
-pub fn items(output: &mut Output, how: &Served, items: &[Item]) -> Result<(), Failure> {
+pub fn items(
+    output: &mut Output,
+    how: &Served,
+    items: &[Item],
+    context: &str,
+) -> Result<(), Failure> {
     match output.format {
         Format::Simple => items.iter().for_each(|item| lines(output, item)),
         Format::Fields => {
             fields_of(output, how);
+            if !context.is_empty() {
+                output.quoted("Context", context);
+            }
             for item in items {
                 output.quoted("Key", &item.key);
                 let members = item.members().unwrap_or_default();
@@ -225,22 +274,24 @@ pub fn items(output: &mut Output, how: &Served, items: &[Item]) -> Result<(), Fa
                     output.quoted("FieldName", name);
                     output.quoted("FieldValue", value);
                 }
-                if item.collection.is_none() {
-                    output.quoted("Value", &item.value);
-                }
+                item.values().iter().for_each(|value| output.quoted("Value", value));
+                item.flag().into_iter().for_each(|flag| output.field("Flag", flag));
                 output.field("ExpiresAfterMs", item.expires_after_ms);
             }
         }
         Format::Json => {
             let items = items.iter().map(item_json);
-            output.line(Object::new().raw("served", &served(how)).some_list("items", items).end());
+            let object = Object::new().raw("served", &served(how)).some_list("items", items);
+            let object =
+                if context.is_empty() { object } else { object.string("context", context) };
+            output.line(object.end());
         }
         Format::Protobuf | Format::Table => return Err(output.unsupported()),
     }
     Ok(())
 }
 
-/// The key, and then the value, the members, or the names and values of the fields: each in a line.
+/// The key, and then the values, the flag, the members, or the names and values of the fields: each in a line.
 fn lines(output: &mut Output, item: &Item) {
     let pair = |key: &bytes::Bytes, value: &bytes::Bytes| KeyValue {
         key: key.clone(),
@@ -255,6 +306,8 @@ fn lines(output: &mut Output, item: &Item) {
         output.text_line(&item.key);
     }
     item.members().unwrap_or_default().iter().for_each(|member| output.text_line(member));
+    item.values().iter().for_each(|sibling| output.text_line(sibling));
+    item.flag().into_iter().for_each(|flag| output.line(flag.to_string()));
     output.value_only = false;
     let fields = item.fields().unwrap_or_default().iter();
     fields.for_each(|field| output.pair(&pair(&field.name, &field.value)));
@@ -279,11 +332,13 @@ fn item_json(item: &Item) -> String {
     let field = |Field { name, value }: &Field| {
         Object::new().some_bytes("name", name).some_bytes("value", value).end()
     };
-    let members = item.members().map(|all| json::list(all.iter().map(|one| json::base64(one))));
+    let list = |all: &[bytes::Bytes]| json::list(all.iter().map(|one| json::base64(one)));
     Object::new()
         .some_bytes("key", &item.key)
         .some_bytes("value", &item.value)
-        .optional("members", members)
+        .optional("siblings", Some(item.values()).filter(|all| all.len() > 1).map(list))
+        .optional("flag", item.flag().map(|flag| flag.to_string()))
+        .optional("members", item.members().map(list))
         .optional("fields", item.fields().map(|all| json::list(all.iter().map(field))))
         .some("expires_after_ms", item.expires_after_ms)
         .end()

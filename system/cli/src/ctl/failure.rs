@@ -18,6 +18,8 @@ pub const BAD_FEATURE: u8 = 4;
 pub const INTERRUPTED: u8 = 5;
 /// A file that cannot be written.
 pub const IO: u8 = 6;
+/// A write whose condition does not hold: another client was faster.
+pub const LOST_RACE: u8 = 7;
 /// Missing, superfluous or contradictory arguments.
 pub const BAD_ARGUMENTS: u8 = 128;
 /// The exit code that a shell reports for a program killed by SIGPIPE.

@@ -3,10 +3,11 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand, ValueEnum};
+use quorate_client::Client;
 use quorate_client::native::{
-    KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest,
-    KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, KeyspacePermission, KeyspaceReplica,
-    KeyspaceResponse, KeyspaceSettings, KeyspaceSyncRequest,
+    Conflicts, KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest,
+    KeyspaceDescribeRequest, KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, KeyspacePermission,
+    KeyspaceReplica, KeyspaceResponse, KeyspaceSettings, KeyspaceSyncRequest,
 };
 use serde_json::{Value, json};
 
@@ -29,7 +30,8 @@ Examples:
 
 An eventual keyspace takes writes at every replica, also while some of them are down. Clients of Redis reach it. A read sees the newest
 acknowledged write if --write and --read together exceed the number of replicas:
-  quorate keyspace create carts --kind eventual --replicas 3 --write 2 --read 2"
+  quorate keyspace create carts --kind eventual --replicas 3 --write 2 --read 2
+  quorate keyspace create drafts --kind eventual --conflicts siblings"
     )]
     Create {
         /// The name: up to 64 letters, digits, and after the first one also '-', '_' and '.'
@@ -37,6 +39,9 @@ acknowledged write if --write and --read together exceed the number of replicas:
         /// How consistent it is
         #[arg(long, value_enum, default_value_t = Kind::Strong)]
         kind: Kind,
+        /// What a read of an eventual keyspace returns after concurrent puts; cannot be altered
+        #[arg(long, value_enum, default_value_t = Rule::LastWriter)]
+        conflicts: Rule,
         #[command(flatten)]
         settings: Settings,
     },
@@ -117,6 +122,43 @@ fn kind(keyspace: &KeyspaceInfo) -> &'static str {
     }
 }
 
+/// A rule for concurrent puts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Rule {
+    /// The value of the last put
+    LastWriter,
+    /// All values, with a context that replaces them
+    Siblings,
+    /// The greatest integer
+    Max,
+    /// The smallest integer
+    Min,
+    /// The sum of the integers
+    Sum,
+    /// All elements of comma-separated lists
+    Union,
+}
+
+impl From<Rule> for Conflicts {
+    fn from(rule: Rule) -> Self {
+        match rule {
+            Rule::LastWriter => Self::LastWriter,
+            Rule::Siblings => Self::Siblings,
+            Rule::Max => Self::Max,
+            Rule::Min => Self::Min,
+            Rule::Sum => Self::Sum,
+            Rule::Union => Self::Union,
+        }
+    }
+}
+
+/// The rule of an eventual keyspace, as `--conflicts` takes it.
+fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
+    let rule = Conflicts::try_from(keyspace.settings?.conflicts);
+    let name = rule.map_or("unknown", |rule| rule.as_str_name().trim_start_matches("CONFLICTS_"));
+    (keyspace.kind() == KeyspaceKind::Eventual).then(|| name.to_lowercase().replace('_', "-"))
+}
+
 /// The settings of a keyspace. A limit of 0 is no limit.
 #[derive(Debug, Args)]
 pub struct Settings {
@@ -151,7 +193,7 @@ fn bytes(text: &str) -> Result<u64, String> {
 }
 
 impl Settings {
-    fn of_new(&self) -> KeyspaceSettings {
+    fn of_new(&self, conflicts: Rule) -> KeyspaceSettings {
         KeyspaceSettings {
             replicas: self.replicas.unwrap_or_default(),
             max_bytes: self.max_bytes.unwrap_or_default(),
@@ -161,6 +203,7 @@ impl Settings {
             max_requests: self.max_requests.unwrap_or_default(),
             write: self.write.unwrap_or_default(),
             read: self.read.unwrap_or_default(),
+            conflicts: Conflicts::from(conflicts).into(),
         }
     }
 
@@ -193,11 +236,9 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     let mut output = global.output()?;
     let client = global.client()?;
     match command {
-        Command::Create { name, kind, settings } => {
-            let settings = Some(settings.of_new());
-            let kind = KeyspaceKind::from(kind).into();
-            let request = KeyspaceCreateRequest { name, kind, settings };
-            print_one(&mut output, client.keyspace_create(request).await?, "created")?;
+        Command::Create { name, kind, conflicts, settings } => {
+            let answer = create(&client, name, kind, settings.of_new(conflicts)).await?;
+            print_one(&mut output, answer, "created")?;
         }
         Command::List => {
             let answer = client.keyspace_list(KeyspaceListRequest {}).await?;
@@ -260,6 +301,23 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     output.flush()
 }
 
+async fn create(
+    client: &Client,
+    name: String,
+    kind: Kind,
+    settings: KeyspaceSettings,
+) -> Result<KeyspaceResponse, Failure> {
+    let kind = KeyspaceKind::from(kind).into();
+    let request = KeyspaceCreateRequest { name, kind, settings: Some(settings) };
+    let answer = client.keyspace_create(request).await?;
+    let created = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings);
+    if created.is_some_and(|created| created.conflicts != settings.conflicts) {
+        let why = "an older member created the keyspace without --conflicts: delete the keyspace, and upgrade all members";
+        return Err(Failure::new(ERROR, why));
+    }
+    Ok(answer)
+}
+
 /// Prints the keyspace of a response. `done` says what was done to it; nothing for a description.
 fn print_one(output: &mut Output, answer: KeyspaceResponse, done: &str) -> Result<(), Failure> {
     let missing = || Failure::new(ERROR, "the member answered without a keyspace");
@@ -296,6 +354,7 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
         };
         output.line(format!("write     on {} before it is acknowledged", quorum(settings.write)));
         output.line(format!("read      compares {}", quorum(settings.read)));
+        output.line(format!("conflicts {}", conflicts(keyspace).unwrap_or_default()));
     } else {
         output.line(format!("leases    {}", limit(settings.max_leases)));
         output.line(format!("watchers  {} at each member", limit(settings.max_watchers)));
@@ -337,6 +396,7 @@ fn fields(output: &mut Output, keyspace: &KeyspaceInfo) {
     output.field("MaxRequests", settings.max_requests);
     output.field("Write", settings.write);
     output.field("Read", settings.read);
+    conflicts(keyspace).iter().for_each(|rule| output.quoted("Conflicts", rule));
     for replica in &keyspace.replicas {
         output.id("MemberID", replica.member);
         output.quoted("MemberName", &replica.name);
@@ -419,6 +479,7 @@ fn as_json(keyspace: &KeyspaceInfo) -> Value {
             "maxRequests": settings.max_requests,
             "write": settings.write,
             "read": settings.read,
+            "conflicts": conflicts(keyspace),
         },
         "permissions": permissions,
     })

@@ -83,6 +83,9 @@ enum Command {
     /// Writes, removes and reads the fields of hashes in eventual keyspaces
     #[command(subcommand)]
     Hash(values::Hash),
+    /// Enables, disables and reads flags in eventual keyspaces
+    #[command(subcommand)]
+    Flag(values::Flag),
     Txn(txn::Arguments),
     Watch(Box<watch::Arguments>),
     /// Grants, revokes, lists and renews leases
@@ -173,6 +176,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Counter(command) => values::counter(command, global).await,
         Command::Set(command) => values::set(command, global).await,
         Command::Hash(command) => values::hash(command, global).await,
+        Command::Flag(command) => values::flag(command, global).await,
         Command::Txn(arguments) => txn::run(arguments, global).await,
         Command::Watch(arguments) => watch::run(*arguments, global).await,
         Command::Lease(command) => lease::run(command, global).await,

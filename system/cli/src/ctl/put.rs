@@ -6,9 +6,10 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use clap::Args;
 use quorate_client::etcd::etcdserverpb::PutRequest;
+use quorate_client::native::{Condition, DataPutResponse, Operation};
 
 use super::answers;
-use super::eventual::{self, Sort, Write, unless_eventual};
+use super::eventual::{self, Terms, unless_eventual};
 use super::failure::Failure;
 use super::global::Global;
 use super::output::Format;
@@ -28,7 +29,7 @@ Examples:
   quorate put foo bar --lease 694d5765fc71500b
   quorate put foo new --prev-kv
   quorate put cart/7 milk --keyspace carts --write 1   one replica of an eventual keyspace is enough
-  quorate put owner me --if-absent                     fails if somebody was first
+  quorate put owner me --if-absent                     exit code 7 if somebody was first
   quorate put state done --if-value running --keyspace carts   in an eventual keyspace this is a serial key")]
 pub struct Arguments {
     /// The key and its value
@@ -47,38 +48,42 @@ pub struct Arguments {
     #[arg(long)]
     ignore_lease: bool,
     /// Write only if the key has this value
-    #[arg(long, value_name = "VALUE", conflicts_with_all = ["if_absent", "prev_kv", "ignore_value", "ignore_lease", "lease", "write"])]
+    #[arg(long, value_name = "VALUE", conflicts_with_all = ["if_absent", "prev_kv", "ignore_value", "ignore_lease", "lease", "write", "read", "context"])]
     if_value: Option<OsString>,
     /// Write only if the key does not exist
-    #[arg(long, conflicts_with_all = ["prev_kv", "ignore_value", "ignore_lease", "lease", "write"])]
+    #[arg(long, conflicts_with_all = ["prev_kv", "ignore_value", "ignore_lease", "lease", "write", "read", "context"])]
     if_absent: bool,
     #[command(flatten)]
-    replicas: Write,
-    #[command(flatten)]
-    sort: Sort,
+    terms: Terms,
 }
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
-    let (Write { write }, sort) = (arguments.replicas, arguments.sort);
+    let terms = arguments.terms.clone();
     let expected = arguments.if_value.clone().map(OsString::into_vec);
     let is_conditional = arguments.if_absent || expected.is_some();
     let request = arguments.request(read_stdin)?;
     let (mut output, client) = (global.output()?, global.client()?);
     if is_conditional {
-        if output.format != Format::Simple {
+        if output.format == Format::Table {
             return Err(output.unsupported());
         }
-        client.data().compare_and_set(request.key, expected.as_deref(), request.value).await?;
-        output.line("OK");
+        let condition = match expected {
+            Some(expected) => Condition::value(&request.key, expected),
+            None => Condition::exists(&request.key, false),
+        };
+        let put = Operation::put(request.key, request.value);
+        let served = client.data().serial().transact(vec![condition], vec![put]).await?.served;
+        let version = served.position.clone();
+        eventual::written(&mut output, DataPutResponse { served: Some(served), version })?;
         return output.flush();
     }
-    let answer = match write > 0 || sort.serial {
+    let answer = match terms.are_chosen() {
         true => None,
         false => unless_eventual(client.put(request.clone()).await)?,
     };
     match answer {
         Some(answer) => answers::put(&mut output, &answer)?,
-        None => eventual::put(&mut output, &client, request, (write, sort)).await?,
+        None => eventual::put(&mut output, &client, request, terms).await?,
     }
     output.flush()
 }

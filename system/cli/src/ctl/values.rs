@@ -1,4 +1,4 @@
-//! `counter`, `set` and `hash`: values of eventual keyspaces, whose changes add up.
+//! `counter`, `set`, `hash` and `flag`: values of eventual keyspaces, whose changes add up.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt as _;
@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use quorate_client::data::Read;
 use quorate_client::native::data_update_request::Change;
 use quorate_client::native::{
-    AddToField, DataUpdateRequest, Field, FieldNames, Fields, Item, Members,
+    AddToField, DataUpdateRequest, DataUpdateResponse, Field, FieldNames, Fields, Item, Members,
 };
 
 use super::eventual::{self, Compare, Sort, Write};
@@ -139,6 +139,25 @@ pub enum Hash {
     Fields(Source),
 }
 
+/// The commands below `flag`.
+#[derive(Debug, Subcommand)]
+pub enum Flag {
+    /// Enables a flag
+    #[command(after_help = "Example:
+  quorate flag enable sale --keyspace carts")]
+    Enable(Target),
+    /// Disables a flag
+    #[command(after_help = "A flag that somebody enables at the same time stays enabled.
+
+Example:
+  quorate flag disable sale --keyspace carts")]
+    Disable(Target),
+    /// Prints true or false; a flag that does not exist is false
+    #[command(after_help = "Example:
+  quorate flag get sale --keyspace carts")]
+    Get(Source),
+}
+
 fn bytes(word: OsString) -> Bytes {
     word.into_vec().into()
 }
@@ -202,18 +221,45 @@ pub async fn hash(command: Hash, global: &Global) -> Result<(), Failure> {
     }
 }
 
+pub async fn flag(command: Flag, global: &Global) -> Result<(), Failure> {
+    let (target, enables) = match command {
+        Flag::Enable(target) => (target, true),
+        Flag::Disable(target) => (target, false),
+        Flag::Get(source) => {
+            let (mut output, answer) =
+                read(source, "a flag", |item| item.flag().is_some(), global).await?;
+            let item = answer.value.unwrap_or_default();
+            let is_enabled = item.flag().unwrap_or_default();
+            eventual::number(&mut output, "flag", is_enabled, Some(&answer.served), &item)?;
+            return output.flush();
+        }
+    };
+    let mut output = global.output()?;
+    let answer = update(target, Change::SetFlag(enables), global).await?;
+    eventual::number(&mut output, "flag", enables, answer.served.as_ref(), &answer)?;
+    output.flush()
+}
+
 /// Changes a key, and prints the number in the answer.
 async fn change(target: Target, change: Change, global: &Global) -> Result<(), Failure> {
     let mut output = global.output()?;
+    let answer = update(target, change, global).await?;
+    eventual::number(&mut output, "number", answer.number, answer.served.as_ref(), &answer)?;
+    output.flush()
+}
+
+async fn update(
+    target: Target,
+    change: Change,
+    global: &Global,
+) -> Result<DataUpdateResponse, Failure> {
     let request = DataUpdateRequest {
         write_replicas: target.write.write,
         read_replicas: target.compare.read,
         level: target.sort.level(),
         ..DataUpdateRequest::new(target.key.into_vec(), change)
     };
-    let answer = global.client()?.data().update_request(request).await?;
-    eventual::number(&mut output, "number", answer.number, answer.served.as_ref(), &answer)?;
-    output.flush()
+    Ok(global.client()?.data().update_request(request).await?)
 }
 
 /// Reads a key, which must have the wanted type of value or be absent.
@@ -236,6 +282,6 @@ async fn read(
 /// Prints only the value, unless the format has names for its parts.
 fn print((mut output, answer): (Output, Read<Option<Item>>)) -> Result<(), Failure> {
     output.value_only = output.format == Format::Simple;
-    eventual::items(&mut output, &answer.served, answer.value.as_slice())?;
+    eventual::items(&mut output, &answer.served, answer.value.as_slice(), "")?;
     output.flush()
 }

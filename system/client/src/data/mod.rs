@@ -11,6 +11,7 @@
 //!
 //! A [`WriteError`] says whether the write was applied. The client repeats a write only if no member processed it. A write with a condition
 //! on the version ([`Data::put_if`]) can be repeated in any case, because it is applied once at most.
+//! Writes to [serial](Data::serial) keys are the exception: the client repeats them until its timeout, and they are applied once. A batch is not repeated.
 //!
 //! # Eventual keyspaces
 //!
@@ -22,10 +23,14 @@
 //! Such a keyspace has no versions, transactions and watches. The calls for these fail at once.
 
 mod error;
+mod repeat;
+mod siblings;
 mod streams;
 mod updates;
 
 pub use error::WriteError;
+pub(crate) use repeat::IdleSeries;
+pub use siblings::Siblings;
 pub use streams::{Changes, Scan};
 
 use std::pin::Pin;
@@ -116,6 +121,15 @@ impl Data {
     /// # Errors
     /// Any [`Error`].
     pub async fn get(&self, key: impl AsRef<[u8]>) -> Result<Read<Option<pb::Item>>, Error> {
+        let answer = self.get_response(key).await?;
+        Ok(Read { value: answer.item, served: answer.served.unwrap_or_default() })
+    }
+
+    /// Reads a key, and returns the whole answer.
+    ///
+    /// # Errors
+    /// Any [`Error`].
+    pub async fn get_response(&self, key: impl AsRef<[u8]>) -> Result<pb::DataGetResponse, Error> {
         let request = pb::DataGetRequest {
             key: Bytes::copy_from_slice(key.as_ref()),
             level: self.level.into(),
@@ -123,8 +137,7 @@ impl Data {
             read_replicas: self.quorums.1,
         };
         let answer = self.send(Kind::Read, Rpc::DataGet, request.encode_to_vec()).await?;
-        let answer: pb::DataGetResponse = decode(answer?)?;
-        Ok(Read { value: answer.item, served: answer.served.unwrap_or_default() })
+        decode(answer?)
     }
 
     /// Writes a key, and returns the version that this made: an empty one in an eventual keyspace.
@@ -185,9 +198,18 @@ impl Data {
     /// # Errors
     /// A [`WriteError`], which says whether the write was applied.
     pub async fn put_request(&self, request: pb::DataPutRequest) -> Result<String, WriteError> {
-        let answer: pb::DataPutResponse =
-            self.write(Kind::Write, Rpc::DataPut, request.encode_to_vec()).await?;
-        Ok(answer.version)
+        Ok(self.put_response(request).await?.version)
+    }
+
+    /// Writes a key as a request says, and returns the whole answer.
+    ///
+    /// # Errors
+    /// A [`WriteError`], which says whether the write was applied.
+    pub async fn put_response(
+        &self,
+        request: pb::DataPutRequest,
+    ) -> Result<pb::DataPutResponse, WriteError> {
+        self.write_once((Rpc::DataPut, request.level), request, |it| &mut it.operation_id).await
     }
 
     /// Deletes a key, and returns whether it existed.
@@ -215,14 +237,25 @@ impl Data {
         key: &[u8],
         if_version: Option<String>,
     ) -> Result<bool, WriteError> {
+        let request = pb::DataDeleteRequest { if_version, ..self.new_delete(key) };
+        Ok(self.delete_response(request).await?.existed)
+    }
+
+    fn new_delete(&self, key: &[u8]) -> pb::DataDeleteRequest {
         let (key, (write_replicas, read_replicas)) = (Bytes::copy_from_slice(key), self.quorums);
         let level = self.level.into();
-        let terms =
-            pb::DataDeleteRequest { level, write_replicas, read_replicas, ..Default::default() };
-        let request = pb::DataDeleteRequest { key, if_version, ..terms };
-        let answer: pb::DataDeleteResponse =
-            self.write(Kind::Write, Rpc::DataDelete, request.encode_to_vec()).await?;
-        Ok(answer.existed)
+        pb::DataDeleteRequest { key, level, write_replicas, read_replicas, ..Default::default() }
+    }
+
+    /// Deletes a key as a request says, and returns the whole answer.
+    ///
+    /// # Errors
+    /// A [`WriteError`], which says whether the deletion was applied.
+    pub async fn delete_response(
+        &self,
+        request: pb::DataDeleteRequest,
+    ) -> Result<pb::DataDeleteResponse, WriteError> {
+        self.write_once((Rpc::DataDelete, request.level), request, |it| &mut it.operation_id).await
     }
 
     /// Reads keys in their order, also more than fit into memory. An eventual keyspace has an order of its own, and answers from one replica.
@@ -267,9 +300,20 @@ impl Data {
     ) -> Result<Read<Vec<operation_result::Kind>>, WriteError> {
         let kind = kind_of(&operations);
         let (level, max_staleness_ms) = (self.level.into(), self.max_staleness_ms);
-        let request = pb::DataTransactRequest { conditions, operations, level, max_staleness_ms };
-        let request = request.encode_to_vec();
-        let answer: pb::DataTransactResponse = self.write(kind, Rpc::DataTransact, request).await?;
+        let request = pb::DataTransactRequest {
+            conditions,
+            operations,
+            level,
+            max_staleness_ms,
+            operation_id: None,
+        };
+        let rpc = Rpc::DataTransact;
+        let answer: pb::DataTransactResponse = match kind {
+            Kind::Read => self.write(kind, rpc, request.encode_to_vec()).await?,
+            Kind::Write => {
+                self.write_once((rpc, level), request, |it| &mut it.operation_id).await?
+            }
+        };
         let results = answer.results.into_iter().map(|result| error::of_operation(result)?);
         let value = results.collect::<Result<_, _>>()?;
         Ok(Read { value, served: answer.served.unwrap_or_default() })

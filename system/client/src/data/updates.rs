@@ -4,14 +4,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use prost::Message;
 use quorate_wire::etcd::rpcs::Rpc;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::data_update_request::Change;
 
 use super::Data;
 use crate::WriteError;
-use crate::call::Kind;
 
 impl Data {
     /// Adds to a counter, and returns the sum. A key that does not exist counts as 0. All additions count, also those of clients that reach other
@@ -86,6 +84,14 @@ impl Data {
         self.change(key.as_ref(), Change::AddToField(pb::AddToField { name, add: number })).await
     }
 
+    /// Enables or disables a flag, and returns whether it was enabled before. Enabling wins over concurrent disabling. [`pb::Item::flag`] reads a flag.
+    ///
+    /// # Errors
+    /// A [`WriteError`], which says whether the flag was set.
+    pub async fn set_flag(&self, key: impl AsRef<[u8]>, enabled: bool) -> Result<bool, WriteError> {
+        Ok(self.change(key.as_ref(), Change::SetFlag(enabled)).await? > 0)
+    }
+
     /// Deletes a key after this time, whatever it has; `None` lets it stay. Returns false if the key does not exist, or would stay anyway.
     ///
     /// # Errors
@@ -109,7 +115,7 @@ impl Data {
         &self,
         request: pb::DataUpdateRequest,
     ) -> Result<pb::DataUpdateResponse, WriteError> {
-        self.write(Kind::Write, Rpc::DataUpdate, request.encode_to_vec()).await
+        self.write_once((Rpc::DataUpdate, request.level), request, |it| &mut it.operation_id).await
     }
 
     async fn change(&self, key: &[u8], change: Change) -> Result<i64, WriteError> {

@@ -58,8 +58,9 @@ pub fn item(pair: mvccpb::KeyValue) -> pb::Item {
 
 /// Converts a write, without its condition.
 pub fn put(request: pb::DataPutRequest) -> Result<Put, Status> {
+    no_context_or_id(&request.context, request.operation_id)?;
     let pb::DataPutRequest { key, value, lease, write_replicas, expire_after_ms, .. } = request;
-    no_quorums([write_replicas])?;
+    no_quorums([write_replicas, request.read_replicas])?;
     if expire_after_ms > 0 {
         return Err(only_in_eventual("keys that expire", "attach the key to a lease"));
     }
@@ -75,10 +76,18 @@ pub fn no_quorums<const N: usize>(asked: [u32; N]) -> Result<(), Status> {
     Err(only_in_eventual("quorums that a request chooses", instead))
 }
 
+/// Refuses a write with a context or an operation id.
+pub fn no_context_or_id(context: &str, id: Option<pb::OperationId>) -> Result<(), Status> {
+    if context.is_empty() && id.is_none() {
+        return Ok(());
+    }
+    Err(only_in_eventual("contexts and operation ids", "write with if_version"))
+}
+
 /// Refuses changes of counters, sets and hashes.
 pub fn no_updates() -> Status {
     let instead = "write the value with if_version, or use an eventual keyspace";
-    only_in_eventual("counters, sets and hashes", instead)
+    only_in_eventual("flags, counters, sets and hashes", instead)
 }
 
 /// Converts an operation of a transaction.
@@ -93,8 +102,10 @@ pub fn operation(operation: pb::Operation) -> Result<TxnOp, Status> {
             (request.level != 0 || request.if_version.is_some(), TxnOp::Put(put(request)?))
         }
         operation::Kind::Delete(request) => {
-            let pb::DataDeleteRequest { key, if_version, level, write_replicas, read_replicas } =
-                request;
+            no_context_or_id(&request.context, request.operation_id)?;
+            let pb::DataDeleteRequest {
+                key, if_version, level, write_replicas, read_replicas, ..
+            } = request;
             no_quorums([write_replicas, read_replicas])?;
             let range = KeyRange::single(checked_key(key)?);
             let delete = TxnOp::Delete(Delete { range, prev_kv: false });
@@ -172,7 +183,7 @@ pub fn result(answer: Answer, version: &str) -> Result<pb::OperationResult, Stat
     let kind = match answer {
         Answer::Range(found) => {
             let item = found.kvs.into_iter().next().map(convert::key_value).map(item);
-            operation_result::Kind::Get(pb::DataGetResponse { served: None, item })
+            operation_result::Kind::Get(pb::DataGetResponse { item, ..Default::default() })
         }
         Answer::Put { .. } => {
             let version = version.to_owned();

@@ -56,6 +56,7 @@ impl DataService {
         Ok(pb::DataGetResponse {
             served: Some(shown.served()),
             item: found.map(crate::convert::key_value).map(item),
+            context: String::new(),
         })
     }
 
@@ -82,6 +83,7 @@ impl DataService {
     ) -> Result<pb::DataDeleteResponse, Status> {
         check_level(request.level)?;
         convert::no_quorums([request.write_replicas, request.read_replicas])?;
+        convert::no_context_or_id(&request.context, request.operation_id)?;
         let condition = condition(&request.key, request.if_version);
         let range = KeyRange::single(checked_key(request.key)?);
         let delete = Delete { range, prev_kv: false };
@@ -249,8 +251,14 @@ impl Data for DataService {
     ) -> Result<Response<pb::DataTransactResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
         let (caller, known) = (self.0.caller(&request)?, Known::of(&request));
-        let pb::DataTransactRequest { conditions, operations, level, max_staleness_ms } =
-            request.into_inner();
+        let pb::DataTransactRequest {
+            conditions,
+            operations,
+            level,
+            max_staleness_ms,
+            operation_id,
+        } = request.into_inner();
+        convert::no_context_or_id("", operation_id)?;
         check_level(level)?;
         let operations = operations.into_iter().map(operation).collect::<Result<Vec<_>, _>>()?;
         let reads_only = operations.iter().all(|operation| matches!(operation, TxnOp::Range(_)));
@@ -269,6 +277,13 @@ impl Data for DataService {
         let results = answers.into_iter().map(|answer| result(answer, &version));
         let results = results.collect::<Result<_, _>>()?;
         Ok(sized(&self.0, pb::DataTransactResponse { served: Some(served), results }))
+    }
+
+    async fn new_operation_id(
+        &self,
+        _request: Request<pb::DataNewOperationIdRequest>,
+    ) -> Result<Response<pb::DataNewOperationIdResponse>, Status> {
+        Ok(Response::new(pb::DataNewOperationIdResponse { operation_id: None }))
     }
 
     type WatchStream = Answers<pb::DataWatchResponse>;

@@ -18,7 +18,7 @@ impl Expects {
     /// `None` for the calls of all other services.
     pub fn of(uri: &Uri) -> Option<Expects> {
         let method = uri.path().strip_prefix("/quorate.v1.Data/")?;
-        Some(Expects { writes: !matches!(method, "Get" | "Scan" | "Watch") })
+        Some(Expects { writes: !matches!(method, "Get" | "Scan" | "Watch" | "NewOperationId") })
     }
 
     /// Adds the detail to the response if the call has failed.

@@ -27,7 +27,7 @@ pub struct Failure {
     #[prost(enumeration = "Outcome", tag = "1")]
     pub outcome: i32,
     /// True if the same request may succeed later, or at another member. If the outcome is unknown, a repeated write may be applied twice,
-    /// unless it has a condition on the version.
+    /// unless it has a condition on the version or an OperationId.
     #[prost(bool, tag = "2")]
     pub retry: bool,
     /// The gRPC code.
@@ -55,13 +55,13 @@ pub struct Item {
     /// The key is deleted after this time; 0 if it stays. Eventual keyspaces only: strong ones have leases.
     #[prost(uint64, tag = "7")]
     pub expires_after_ms: u64,
-    /// What the key has instead of a value. Eventual keyspaces have sets and hashes.
-    #[prost(oneof = "item::Collection", tags = "5, 6")]
+    /// What the key has instead of a value. Eventual keyspaces have sets, hashes, flags and siblings.
+    #[prost(oneof = "item::Collection", tags = "5, 6, 8, 9")]
     pub collection: ::core::option::Option<item::Collection>,
 }
 /// Nested message and enum types in `Item`.
 pub mod item {
-    /// What the key has instead of a value. Eventual keyspaces have sets and hashes.
+    /// What the key has instead of a value. Eventual keyspaces have sets, hashes, flags and siblings.
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum Collection {
         /// A set.
@@ -70,7 +70,43 @@ pub mod item {
         /// A hash.
         #[prost(message, tag = "6")]
         Fields(super::Fields),
+        /// A flag: true if it is enabled.
+        #[prost(bool, tag = "8")]
+        Flag(bool),
+        /// The values of concurrent puts, if there are at least two different ones.
+        #[prost(message, tag = "9")]
+        Siblings(super::Siblings),
     }
+}
+/// The values of concurrent puts, in a keyspace with CONFLICTS_SIBLINGS.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Siblings {
+    /// The different values, in sorted order.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub values: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// Names one write to a serial key. The same request with the same id, at any member, is applied once and gets its first answer.
+///
+/// An id is valid for 15 s, and until its client writes the key with a greater sequence. After that, a repeat changes nothing and fails with UNKNOWN.
+/// NewOperationId gives the first id. For the next write, keep the client and add the elapsed microseconds to the sequence.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OperationId {
+    /// A random number. A client has one write at a time.
+    #[prost(uint64, tag = "1")]
+    pub client: u64,
+    /// The time of the first attempt by the members' clocks, in microseconds since 1970. At most 5 s in the future.
+    #[prost(uint64, tag = "2")]
+    pub sequence: u64,
+}
+/// Asks for an operation id.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DataNewOperationIdRequest {}
+/// An operation id of a new client.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DataNewOperationIdResponse {
+    /// The id. Not set if writes must not be repeated: the keyspace is strong, or a member has a build that ignores ids.
+    #[prost(message, optional, tag = "1")]
+    pub operation_id: ::core::option::Option<OperationId>,
 }
 /// Members of a set, each of them once.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -138,6 +174,9 @@ pub struct DataGetResponse {
     /// The key with its value; not set if the key does not exist.
     #[prost(message, optional, tag = "2")]
     pub item: ::core::option::Option<Item>,
+    /// Names the puts that this read has seen, for DataPutRequest.context. Set for plain keys, also absent ones, of keyspaces with a rule for conflicts.
+    #[prost(string, tag = "3")]
+    pub context: ::prost::alloc::string::String,
 }
 /// A key to write.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -163,6 +202,15 @@ pub struct DataPutRequest {
     /// The key is deleted after this time; 0 if it stays. Eventual keyspaces only: strong ones have leases.
     #[prost(uint64, tag = "7")]
     pub expire_after_ms: u64,
+    /// The context of a read of this key. The write replaces exactly the values of that read. Without a context it replaces what the compared replicas have.
+    #[prost(string, tag = "8")]
+    pub context: ::prost::alloc::string::String,
+    /// Lets a write to a serial key be repeated.
+    #[prost(message, optional, tag = "9")]
+    pub operation_id: ::core::option::Option<OperationId>,
+    /// How many replicas are compared before the write. With a rule for conflicts, 0 means the smaller of R and W; otherwise it means 1.
+    #[prost(uint32, tag = "10")]
+    pub read_replicas: u32,
 }
 /// The key is written.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -192,6 +240,12 @@ pub struct DataDeleteRequest {
     /// How many replicas of an eventual keyspace are asked whether the key exists; 0 for as many as the keyspace says.
     #[prost(uint32, tag = "5")]
     pub read_replicas: u32,
+    /// As in DataPutRequest.
+    #[prost(string, tag = "6")]
+    pub context: ::prost::alloc::string::String,
+    /// As in DataPutRequest.
+    #[prost(message, optional, tag = "7")]
+    pub operation_id: ::core::option::Option<OperationId>,
 }
 /// The key does not exist any more.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -219,8 +273,11 @@ pub struct DataUpdateRequest {
     /// what other replicas have. The change itself is complete in any case.
     #[prost(uint32, tag = "11")]
     pub read_replicas: u32,
+    /// As in DataPutRequest.
+    #[prost(message, optional, tag = "13")]
+    pub operation_id: ::core::option::Option<OperationId>,
     /// What to do. A key with another type of value is left as it is, and the call fails with FAILED_PRECONDITION.
-    #[prost(oneof = "data_update_request::Change", tags = "2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "data_update_request::Change", tags = "2, 3, 4, 5, 6, 7, 8, 12")]
     pub change: ::core::option::Option<data_update_request::Change>,
 }
 /// Nested message and enum types in `DataUpdateRequest`.
@@ -249,6 +306,9 @@ pub mod data_update_request {
         /// Deletes the key after this time, whatever it has; 0 lets it stay.
         #[prost(uint64, tag = "8")]
         ExpireAfterMs(u64),
+        /// Enables or disables a flag. Enabling wins over disabling at the same time.
+        #[prost(bool, tag = "12")]
+        SetFlag(bool),
     }
 }
 /// Names of fields.
@@ -275,6 +335,7 @@ pub struct DataUpdateResponse {
     #[prost(message, optional, tag = "1")]
     pub served: ::core::option::Option<Served>,
     /// The sum after an addition; how many members or fields were new, or were there and are removed; or 1 if the key exists whose expiry was changed.
+    /// For a flag: 1 if it was enabled before.
     #[prost(int64, tag = "2")]
     pub number: i64,
 }
@@ -335,7 +396,7 @@ pub mod operation {
         /// Deletes a key.
         #[prost(message, tag = "3")]
         Delete(super::DataDeleteRequest),
-        /// Changes a counter, a set or a hash.
+        /// Changes a counter, a set, a hash or a flag.
         #[prost(message, tag = "4")]
         Update(super::DataUpdateRequest),
     }
@@ -425,6 +486,9 @@ pub struct DataTransactRequest {
     /// As in DataGetRequest.
     #[prost(uint64, optional, tag = "4")]
     pub max_staleness_ms: ::core::option::Option<u64>,
+    /// As in DataPutRequest. The operations have no ids of their own.
+    #[prost(message, optional, tag = "5")]
+    pub operation_id: ::core::option::Option<OperationId>,
 }
 /// All operations are applied.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -726,7 +790,7 @@ pub mod data_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "Scan"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Changes a counter, a set or a hash, or when a key expires. Eventual keyspaces only.
+        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual keyspaces only.
         pub async fn update(
             &mut self,
             request: impl tonic::IntoRequest<super::DataUpdateRequest>,
@@ -770,7 +834,7 @@ pub mod data_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "Batch"));
             self.inner.unary(req, path, codec).await
         }
-        /// Runs all operations at once if all conditions hold, and none of them otherwise. Strong keyspaces only.
+        /// Runs all operations at once if all conditions hold, and none of them otherwise. An eventual keyspace takes one operation on one serial key.
         pub async fn transact(
             &mut self,
             request: impl tonic::IntoRequest<super::DataTransactRequest>,
@@ -814,6 +878,31 @@ pub mod data_client {
             let mut req = request.into_request();
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "Watch"));
             self.inner.server_streaming(req, path, codec).await
+        }
+        /// Returns an id under which a write to a serial key can be repeated. The call changes nothing.
+        pub async fn new_operation_id(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DataNewOperationIdRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DataNewOperationIdResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Data/NewOperationId",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Data", "NewOperationId"));
+            self.inner.unary(req, path, codec).await
         }
     }
 }
@@ -860,7 +949,7 @@ pub mod data_server {
             &self,
             request: tonic::Request<super::DataScanRequest>,
         ) -> std::result::Result<tonic::Response<Self::ScanStream>, tonic::Status>;
-        /// Changes a counter, a set or a hash, or when a key expires. Eventual keyspaces only.
+        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual keyspaces only.
         async fn update(
             &self,
             request: tonic::Request<super::DataUpdateRequest>,
@@ -876,7 +965,7 @@ pub mod data_server {
             tonic::Response<super::DataBatchResponse>,
             tonic::Status,
         >;
-        /// Runs all operations at once if all conditions hold, and none of them otherwise. Strong keyspaces only.
+        /// Runs all operations at once if all conditions hold, and none of them otherwise. An eventual keyspace takes one operation on one serial key.
         async fn transact(
             &self,
             request: tonic::Request<super::DataTransactRequest>,
@@ -896,6 +985,14 @@ pub mod data_server {
             &self,
             request: tonic::Request<super::DataWatchRequest>,
         ) -> std::result::Result<tonic::Response<Self::WatchStream>, tonic::Status>;
+        /// Returns an id under which a write to a serial key can be repeated. The call changes nothing.
+        async fn new_operation_id(
+            &self,
+            request: tonic::Request<super::DataNewOperationIdRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DataNewOperationIdResponse>,
+            tonic::Status,
+        >;
     }
     /// Reads, writes and watches keys. A call concerns the keyspace in the metadata "quorate-keyspace: NAME", or the one called "default".
     ///
@@ -1335,6 +1432,51 @@ pub mod data_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Data/NewOperationId" => {
+                    #[allow(non_camel_case_types)]
+                    struct NewOperationIdSvc<T: Data>(pub Arc<T>);
+                    impl<
+                        T: Data,
+                    > tonic::server::UnaryService<super::DataNewOperationIdRequest>
+                    for NewOperationIdSvc<T> {
+                        type Response = super::DataNewOperationIdResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DataNewOperationIdRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Data>::new_operation_id(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = NewOperationIdSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -1903,6 +2045,9 @@ pub struct KeyspaceSettings {
     /// exceed the number of replicas. Only an EVENTUAL keyspace has this setting.
     #[prost(uint32, tag = "8")]
     pub read: u32,
+    /// What becomes of concurrent puts to one key. Only an EVENTUAL keyspace has this setting, and it cannot be altered.
+    #[prost(enumeration = "Conflicts", tag = "9")]
+    pub conflicts: i32,
 }
 /// A keyspace to create.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2099,6 +2244,51 @@ impl KeyspaceKind {
             "KEYSPACE_KIND_UNSPECIFIED" => Some(Self::Unspecified),
             "KEYSPACE_KIND_STRONG" => Some(Self::Strong),
             "KEYSPACE_KIND_EVENTUAL" => Some(Self::Eventual),
+            _ => None,
+        }
+    }
+}
+/// What a read returns after concurrent puts to one key. Under every rule, a put replaces the values that it has seen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Conflicts {
+    /// The value of the last put.
+    LastWriter = 0,
+    /// All values.
+    Siblings = 1,
+    /// The greatest value. Values are integers of 64 bits.
+    Max = 2,
+    /// The smallest value. Values are integers of 64 bits.
+    Min = 3,
+    /// The sum of the values. Values are integers of 64 bits.
+    Sum = 4,
+    /// Each element of the values once, in sorted order. Values are comma-separated lists.
+    Union = 5,
+}
+impl Conflicts {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::LastWriter => "CONFLICTS_LAST_WRITER",
+            Self::Siblings => "CONFLICTS_SIBLINGS",
+            Self::Max => "CONFLICTS_MAX",
+            Self::Min => "CONFLICTS_MIN",
+            Self::Sum => "CONFLICTS_SUM",
+            Self::Union => "CONFLICTS_UNION",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CONFLICTS_LAST_WRITER" => Some(Self::LastWriter),
+            "CONFLICTS_SIBLINGS" => Some(Self::Siblings),
+            "CONFLICTS_MAX" => Some(Self::Max),
+            "CONFLICTS_MIN" => Some(Self::Min),
+            "CONFLICTS_SUM" => Some(Self::Sum),
+            "CONFLICTS_UNION" => Some(Self::Union),
             _ => None,
         }
     }

@@ -115,6 +115,8 @@ pub enum Rpc {
     DataTransact,
     /// `/quorate.v1.Data/Watch`
     DataWatch,
+    /// `/quorate.v1.Data/NewOperationId`
+    DataNewOperationId,
     /// `/quorate.v1.Guard/Set`
     GuardSet,
     /// `/quorate.v1.Guard/Remove`
@@ -141,7 +143,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 68] = [
+    pub const ALL: [Rpc; 69] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -199,6 +201,7 @@ impl Rpc {
         Rpc::DataBatch,
         Rpc::DataTransact,
         Rpc::DataWatch,
+        Rpc::DataNewOperationId,
         Rpc::GuardSet,
         Rpc::GuardRemove,
         Rpc::GuardList,
@@ -272,6 +275,7 @@ impl Rpc {
             "/quorate.v1.Data/Batch" => Some(Rpc::DataBatch),
             "/quorate.v1.Data/Transact" => Some(Rpc::DataTransact),
             "/quorate.v1.Data/Watch" => Some(Rpc::DataWatch),
+            "/quorate.v1.Data/NewOperationId" => Some(Rpc::DataNewOperationId),
             "/quorate.v1.Guard/Set" => Some(Rpc::GuardSet),
             "/quorate.v1.Guard/Remove" => Some(Rpc::GuardRemove),
             "/quorate.v1.Guard/List" => Some(Rpc::GuardList),
@@ -347,6 +351,7 @@ impl Rpc {
             Rpc::DataBatch => "/quorate.v1.Data/Batch",
             Rpc::DataTransact => "/quorate.v1.Data/Transact",
             Rpc::DataWatch => "/quorate.v1.Data/Watch",
+            Rpc::DataNewOperationId => "/quorate.v1.Data/NewOperationId",
             Rpc::GuardSet => "/quorate.v1.Guard/Set",
             Rpc::GuardRemove => "/quorate.v1.Guard/Remove",
             Rpc::GuardList => "/quorate.v1.Guard/List",

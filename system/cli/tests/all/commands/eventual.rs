@@ -83,7 +83,7 @@ fn what_does_not_fit_is_refused_with_a_reason() {
         ("get a --prefix --read 1 --keyspace carts", 128, "--read is for single keys"),
         ("del a --prefix --keyspace carts", 128, "one key after the other"),
         ("hash put user name --keyspace carts", 128, "the last name has no value"),
-        ("put state old --if-value new --keyspace carts", 1, "does not have the expected value"),
+        ("put state old --if-value new --keyspace carts", 7, "does not have the expected value"),
         ("put state old --keyspace carts", 1, "the key is serial"),
         ("get --prefix s --serial --keyspace carts", 128, "--serial is for single keys"),
         ("put a 1 --write 1", 1, "this keyspace is strong"),

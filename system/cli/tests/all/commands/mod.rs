@@ -4,6 +4,7 @@ mod backup;
 mod backup_keyspaces;
 mod check;
 pub mod common;
+mod conflicts;
 mod ctl;
 mod eventual;
 mod keyspaces;

@@ -46,6 +46,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         | Rpc::PlacementList
         // The default keyspace has no counters, sets and hashes to change.
         | Rpc::DataUpdate
+        | Rpc::DataNewOperationId
         | Rpc::ClusterMemberList
         | Rpc::KeyspaceDescribe
         | Rpc::KeyspaceList
@@ -357,6 +358,10 @@ async fn data(client: &Client, rpc: Rpc) -> Result<(), Status> {
             let change = data_update_request::Change::Add(1);
             data.update(DataUpdateRequest::new("t/k", change)).await.map(drop)
         }
+        Rpc::DataNewOperationId => data
+            .new_operation_id(quorate_client::native::DataNewOperationIdRequest {})
+            .await
+            .map(drop),
         Rpc::DataScan => {
             let request = DataScanRequest { keys: keys(), ..Default::default() };
             first(data.scan(request).await).await
@@ -396,6 +401,7 @@ fn of_etcd(rpc: Rpc, expected: Option<(Code, &'static str)>) -> Option<(Code, &'
         | Rpc::DataPut
         | Rpc::DataDelete
         | Rpc::DataUpdate
+        | Rpc::DataNewOperationId
         | Rpc::DataScan
         | Rpc::DataBatch
         | Rpc::DataTransact

@@ -19,7 +19,7 @@ use crate::support::{Cluster, Code, Kind, text};
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// Creates the eventual keyspace `carts`.
-async fn create(cluster: &Cluster, replicas: u32) {
+pub(super) async fn create(cluster: &Cluster, replicas: u32) {
     let settings = Some(KeyspaceSettings { replicas, ..Default::default() });
     let kind = KeyspaceKind::Eventual.into();
     let request = KeyspaceCreateRequest { name: "carts".to_owned(), kind, settings };
@@ -28,7 +28,7 @@ async fn create(cluster: &Cluster, replicas: u32) {
 }
 
 /// The keys of the keyspace `carts`, through one member.
-fn carts(cluster: &Cluster, member: usize) -> Data {
+pub(super) fn carts(cluster: &Cluster, member: usize) -> Data {
     let client = Client::with_endpoints([cluster.endpoint(member).to_owned()]).expect("endpoint");
     client.keyspace("carts").expect("a name").data()
 }

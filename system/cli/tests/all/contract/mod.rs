@@ -32,6 +32,7 @@ mod compaction;
 mod data;
 mod data_eventual;
 mod data_freshness;
+mod data_repeats;
 mod deployment;
 mod downgrade;
 mod election;

@@ -19,6 +19,7 @@ pub fn moment(after_ms: u64) -> Option<Duration> {
 pub fn operation(change: Option<Change>) -> Result<Operation, Status> {
     Ok(match change.ok_or_else(empty_change)? {
         Change::Add(number) => Operation::Add(number),
+        Change::SetFlag(enables) => Operation::SetFlag(enables),
         Change::AddMembers(pb::Members { members }) => Operation::AddMembers(members),
         Change::RemoveMembers(pb::Members { members }) => Operation::RemoveMembers(members),
         Change::PutFields(pb::Fields { fields }) => {
@@ -49,7 +50,14 @@ pub fn number(answer: &Answer) -> Result<i64, Status> {
 pub fn item(key: Bytes, value: &Value, now: Duration) -> Option<pb::Item> {
     let mut item = pb::Item { key, ..pb::Item::default() };
     match value.kind(now)? {
-        Kind::Text => item.value = value.text(now).ok()??,
+        Kind::Text => match (value.flag(now), value.text(now)) {
+            (Some(is_enabled), _) => item.collection = Some(Collection::Flag(is_enabled)),
+            (None, Ok(text)) => item.value = text?,
+            (None, Err(_)) => {
+                let values = value.siblings(now);
+                item.collection = Some(Collection::Siblings(pb::Siblings { values }));
+            }
+        },
         Kind::Set => {
             let members = value.members(now).ok()?.cloned().collect();
             item.collection = Some(Collection::Members(pb::Members { members }));

@@ -17,7 +17,8 @@ use crate::service::Service;
 use bytes::Bytes;
 use prost::Message;
 use quorate_host::eventual::{
-    Answer, Eventual, Expiry, OnlyIf, Operation, SerialOperation, time_of_day,
+    Answer, Context, Eventual, Expiry, OnlyIf, Operation, Rule, SerialOperation, rule_of,
+    time_of_day,
 };
 use quorate_host::{Failure, GroupId};
 use quorate_store::Keyspace;
@@ -41,12 +42,31 @@ struct Open {
     replica: Eventual,
     id: u64,
     name: String,
-    /// The number of replicas.
+    /// The rule for concurrent puts; `None` if the last writer wins.
+    rule: Option<Rule>,
+    /// The number of replicas of each key.
     all: u32,
     /// How many replicas have a write on disk before it is acknowledged, unless the request says so.
     write: u32,
     /// How many replicas a read compares, unless the request says so.
     read: u32,
+}
+
+/// The level of the cluster from which all members know flags and operation ids.
+const FLAGS_AND_IDS: u32 = 7;
+
+/// How a request wants its write to be performed.
+struct Terms {
+    level: Level,
+    read_replicas: u32,
+    write_replicas: u32,
+    context: String,
+    operation_id: Option<pb::OperationId>,
+}
+
+/// R or W for the host: `None` leaves the choice to the keyspace.
+fn chosen(replicas: u32) -> Option<usize> {
+    (replicas > 0).then_some(replicas as usize)
 }
 
 impl EventualData {
@@ -58,7 +78,8 @@ impl EventualData {
             replica: keeps.then(|| service.host.eventual(GroupId(keyspace.id))).flatten()?,
             id: keyspace.id,
             name: keyspace.name.clone(),
-            all: keyspace.members.len() as u32,
+            rule: rule_of(keyspace),
+            all: keyspace.copies() as u32,
             write: keyspace.write_quorum() as u32,
             read: keyspace.read_quorum() as u32,
         })))
@@ -101,10 +122,10 @@ impl Open {
         if level == Level::Linearizable {
             return self.get_serial(known, key, read_replicas).await;
         }
-        let usual = if level == Level::Local { 1 } else { self.read };
-        let answers = self.replicas(read_replicas, usual)?;
+        let asked = if level == Level::Local { read_replicas.max(1) } else { read_replicas };
+        let answers = self.replicas(asked, self.read)?;
         self.check_right(known, &key, Right::Read)?;
-        let begun = self.replica.begin_read(&key, Some(answers as usize));
+        let begun = self.replica.begin_read(&key, chosen(asked));
         let state = match begun.map_err(|failure| errors::failed(&failure))? {
             Some(waiting) => waiting.state().await,
             None => self.replica.local(&key),
@@ -112,10 +133,13 @@ impl Open {
         let state = state.map_err(|failure| self.failed(&failure, answers))?;
         let now = time_of_day();
         let value = state.as_ref().and_then(|state| state.value(now));
+        let context = self.rule.map_or_else(String::new, |_| {
+            value.as_ref().map(|value| value.context()).unwrap_or_default().to_token(self.id, &key)
+        });
         let item = value.and_then(|value| convert::item(key, &value, now));
         let is_local = level == Level::Local && answers == 1;
         let level = if is_local { Level::Local } else { Level::Quorum };
-        Ok(pb::DataGetResponse { served: Some(self.served(level, answers)), item })
+        Ok(pb::DataGetResponse { served: Some(self.served(level, answers)), item, context })
     }
 
     async fn put(
@@ -132,6 +156,9 @@ impl Open {
             level,
             write_replicas,
             expire_after_ms,
+            context,
+            operation_id,
+            read_replicas,
         } = request;
         let (key, level) = (checked_key(key)?, check_level(level)?);
         if lease != 0 {
@@ -141,7 +168,8 @@ impl Open {
         let expiry = convert::moment(expire_after_ms).map_or(Expiry::Never, Expiry::At);
         let put =
             Operation::Put { text: value, expiry, only_if: OnlyIf::Always, returns_old: false };
-        let (_, served) = self.perform(known, &key, put, (level, 0, write_replicas)).await?;
+        let terms = Terms { level, read_replicas, write_replicas, context, operation_id };
+        let (_, served) = self.perform(known, &key, put, terms).await?;
         Ok(pb::DataPutResponse { served: Some(served), version: String::new() })
     }
 
@@ -150,11 +178,19 @@ impl Open {
         known: &Known,
         request: pb::DataDeleteRequest,
     ) -> Result<pb::DataDeleteResponse, Status> {
-        let pb::DataDeleteRequest { key, if_version, level, write_replicas, read_replicas } =
-            request;
+        self.check_size(&request)?;
+        let pb::DataDeleteRequest {
+            key,
+            if_version,
+            level,
+            write_replicas,
+            read_replicas,
+            context,
+            operation_id,
+        } = request;
         let (key, level) = (checked_key(key)?, check_level(level)?);
         self.check_version(if_version)?;
-        let terms = (level, read_replicas, write_replicas);
+        let terms = Terms { level, read_replicas, write_replicas, context, operation_id };
         let (answer, served) = self.perform(known, &key, Operation::Delete, terms).await?;
         let existed = convert::number(&answer)? > 0;
         Ok(pb::DataDeleteResponse { served: Some(served), existed })
@@ -166,10 +202,18 @@ impl Open {
         request: pb::DataUpdateRequest,
     ) -> Result<pb::DataUpdateResponse, Status> {
         self.check_size(&request)?;
-        let pb::DataUpdateRequest { key, change, level, write_replicas, read_replicas } = request;
+        let pb::DataUpdateRequest {
+            key,
+            change,
+            level,
+            write_replicas,
+            read_replicas,
+            operation_id,
+        } = request;
         let (key, level) = (checked_key(key)?, check_level(level)?);
         let change = convert::operation(change)?;
-        let terms = (level, read_replicas, write_replicas);
+        let terms =
+            Terms { level, read_replicas, write_replicas, context: String::new(), operation_id };
         let (answer, served) = self.perform(known, &key, change, terms).await?;
         Ok(pb::DataUpdateResponse { served: Some(served), number: convert::number(&answer)? })
     }
@@ -181,19 +225,33 @@ impl Open {
         known: &Known,
         key: &Bytes,
         operation: Operation,
-        (level, read_replicas, write_replicas): (Level, u32, u32),
+        terms: Terms,
     ) -> Result<(Answer, pb::Served), Status> {
-        self.check_rights(known, key, &operation)?;
+        let Terms { level, read_replicas, write_replicas, context, operation_id } = terms;
+        self.check_operation(known, key, &operation)?;
         if level == Level::Linearizable {
             self.check_majority(read_replicas.max(write_replicas))?;
-            let update = SerialOperation::Update(operation);
-            return self.perform_serial(key, update).await;
+            serial::no_context(&context)?;
+            return self
+                .perform_serial(key, SerialOperation::Update(operation), operation_id)
+                .await;
         }
-        // What the key has does not matter for a text, so no other replica is asked for it.
-        let usual = if matches!(operation, Operation::Put { .. }) { 1 } else { self.read };
-        let answers = self.replicas(read_replicas, usual)?;
+        if operation_id.is_some() {
+            let instead = "leave operation_id out, or use a serial key with LEVEL_LINEARIZABLE";
+            return Err(lacks(&self.name, "operation ids for plain keys", instead));
+        }
         let acks = self.replicas(write_replicas, self.write)?;
-        let quorums = (Some(answers as usize), Some(acks as usize));
+        let is_usual_put = read_replicas == 0 && matches!(operation, Operation::Put { .. });
+        let asked = match self.rule {
+            // The last writer wins whatever the key has, so no other replica is asked.
+            None if is_usual_put => 1,
+            // A put must succeed wherever W replicas answer.
+            Some(_) if is_usual_put && acks < self.read => acks,
+            Some(_) | None => read_replicas,
+        };
+        let answers = self.replicas(asked, self.read)?;
+        let operation = self.with_context(key, operation, &context)?;
+        let quorums = (chosen(asked), chosen(write_replicas));
         let waiting = self.replica.begin_update(key, operation, quorums);
         let waiting = waiting.map_err(|failure| errors::failed(&failure))?;
         match waiting.answer().await {
@@ -203,14 +261,48 @@ impl Open {
         }
     }
 
-    fn check_rights(
+    /// Lets a put or a deletion replace what its client has read, if the request has a context.
+    fn with_context(
+        &self,
+        key: &[u8],
+        operation: Operation,
+        context: &str,
+    ) -> Result<Operation, Status> {
+        if context.is_empty() {
+            return Ok(operation);
+        }
+        let instead = "its last writer wins, so leave the context out";
+        let rule = self.rule.ok_or_else(|| lacks(&self.name, "contexts", instead))?;
+        let seen = Context::from_token(context, self.id, key);
+        Ok(operation.replacing(rule, seen.ok_or_else(|| refusals::foreign_context(context, key))?))
+    }
+
+    /// Refuses a feature that the build of some member does not know.
+    fn check_builds(&self, feature: &str) -> Result<(), Status> {
+        let level = self.service.host.level();
+        if level >= FLAGS_AND_IDS {
+            return Ok(());
+        }
+        Err(Status::failed_precondition(format!(
+            "quorate: {feature} need level {FLAGS_AND_IDS}, and the cluster has level {level}: upgrade all members"
+        )))
+    }
+
+    /// Checks that the user may perform an operation, and that all members know it.
+    fn check_operation(
         &self,
         known: &Known,
         key: &Bytes,
         operation: &Operation,
     ) -> Result<(), Status> {
-        // The answer to an addition tells what the key had.
-        if matches!(operation, Operation::Add(_) | Operation::AddToField { .. }) {
+        if matches!(operation, Operation::SetFlag(_)) {
+            self.check_builds("flags")?;
+        }
+        // The answer to these operations tells what the key had.
+        if matches!(
+            operation,
+            Operation::Add(_) | Operation::AddToField { .. } | Operation::SetFlag(_)
+        ) {
             self.check_right(known, key, Right::Read)?;
         }
         self.check_right(known, key, Right::Write)
@@ -331,6 +423,15 @@ impl Data for EventualData {
     ) -> Result<Response<pb::DataTransactResponse>, Status> {
         let known = Known::of(&request);
         Ok(Response::new(self.0.transact(&known, request.into_inner()).await?))
+    }
+
+    async fn new_operation_id(
+        &self,
+        _request: Request<pb::DataNewOperationIdRequest>,
+    ) -> Result<Response<pb::DataNewOperationIdResponse>, Status> {
+        Ok(Response::new(pb::DataNewOperationIdResponse {
+            operation_id: self.0.new_operation_id()?,
+        }))
     }
 
     type WatchStream = Answers<pb::DataWatchResponse>;

@@ -1,7 +1,8 @@
 //! The errors of `quorate.v1.Data` that depend on the kind of the keyspace.
 
 use crate::errors::short;
-use quorate_host::eventual::{MAX_SIBLINGS, Refusal};
+use quorate_host::eventual::{MAX_SIBLINGS, Refusal, SerialOperation};
+use quorate_wire::failure::REFUSED_BY_KEY;
 use tonic::Status;
 
 /// What an eventual keyspace does not offer, and what to use instead.
@@ -30,6 +31,24 @@ pub fn too_few(keyspace: &str, needed: u32, all: u32) -> Status {
     Status::unavailable(format!(
         "quorate: fewer than {needed} of the {all} replicas of keyspace {keyspace:?} answered in time: ask for fewer, or wait until more of them \
          are back; a write may still spread"
+    ))
+}
+
+/// A context that no read of this key has returned.
+pub fn foreign_context(context: &str, key: &[u8]) -> Status {
+    Status::invalid_argument(format!(
+        "quorate: context {} is not from a read of key {} in this keyspace: get the key, and pass its context on unchanged",
+        short(context.as_bytes()),
+        short(key)
+    ))
+}
+
+/// A repeat whose first answer is no longer known.
+pub fn forgotten() -> Status {
+    Status::unknown(format!(
+        "quorate: the operation id is older than {:?}, or its client has written the key again: this attempt changed nothing, and the outcome of earlier \
+         attempts is unknown; read the key",
+        SerialOperation::REPEATABLE
     ))
 }
 
@@ -67,5 +86,5 @@ pub fn refused(key: &[u8], refusal: Refusal) -> Status {
         | Refusal::Infinite
         | Refusal::InfiniteNumber => "has a value that is no decimal number",
     };
-    Status::failed_precondition(format!("quorate: key {} {why}", short(key)))
+    Status::failed_precondition(format!("{REFUSED_BY_KEY}{} {why}", short(key)))
 }

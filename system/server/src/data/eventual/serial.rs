@@ -1,22 +1,68 @@
 //! Linearizable requests: those for the serial keys of an eventual keyspace.
 
-use super::refusals::{lacks, refused};
-use super::{Open, convert};
+use super::refusals::{forgotten, lacks, refused};
+use super::{FLAGS_AND_IDS, Open, convert};
 use crate::access::caller::Known;
 use crate::data::convert::checked_key;
 use crate::errors;
 use bytes::Bytes;
 use quorate_host::Failure;
 use quorate_host::eventual::{
-    Answer, Expiry, OnlyIf, Operation, SerialAnswer, SerialOperation, time_of_day,
+    Answer, Expiry, OnlyIf, Operation, OperationId, SerialAnswer, SerialOperation, time_of_day,
 };
 use quorate_store::touch::Right;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::condition::Expected;
 use quorate_wire::native::v1::{Level, operation, operation_result};
+use ring::rand::{SecureRandom, SystemRandom};
+use std::time::Duration;
 use tonic::Status;
 
+/// Refuses a context in a request for a serial key.
+pub(super) fn no_context(context: &str) -> Result<(), Status> {
+    let why = "quorate: a serial key has no concurrent values: leave the context out";
+    if context.is_empty() { Ok(()) } else { Err(Status::invalid_argument(why)) }
+}
+
+/// Refuses an id on the operation of a transaction. A client that relied on it could apply the operation twice.
+fn no_own_id(id: Option<pb::OperationId>) -> Result<(), Status> {
+    let why = "quorate: an operation has an operation_id: set it for the transaction";
+    if id.is_none() { Ok(()) } else { Err(Status::invalid_argument(why)) }
+}
+
 impl Open {
+    /// The first id of a new client; `None` while some member would ignore ids.
+    pub(super) fn new_operation_id(&self) -> Result<Option<pb::OperationId>, Status> {
+        let mut client = [0; 8];
+        let failed = |_| Status::internal("quorate: the system has no random numbers");
+        SystemRandom::new().fill(&mut client).map_err(failed)?;
+        let (client, sequence) = (u64::from_le_bytes(client), time_of_day().as_micros() as u64);
+        let is_known = self.service.host.level() >= FLAGS_AND_IDS;
+        Ok(is_known.then_some(pb::OperationId { client, sequence }))
+    }
+
+    /// Puts an operation under the id of its request, if the request has one.
+    fn with_id(
+        &self,
+        operation: SerialOperation,
+        id: Option<pb::OperationId>,
+    ) -> Result<SerialOperation, Status> {
+        let Some(pb::OperationId { client, sequence }) = id else { return Ok(operation) };
+        self.check_builds("operation ids")?;
+        let ahead = Duration::from_micros(sequence).saturating_sub(time_of_day());
+        if ahead > SerialOperation::AHEAD {
+            return Err(Status::invalid_argument(format!(
+                "quorate: the operation id is {ahead:.1?} ahead of this member's clock, and the limit is {:?}: take the id from NewOperationId, and \
+                 check the members' clocks",
+                SerialOperation::AHEAD
+            )));
+        }
+        Ok(SerialOperation::Once {
+            id: OperationId { client, sequence },
+            operation: Box::new(operation),
+        })
+    }
+
     /// Reads a serial key.
     pub(super) async fn get_serial(
         &self,
@@ -31,7 +77,11 @@ impl Open {
             other => return Err(errors::mismatch(&other)),
         };
         let item = value.and_then(|value| convert::item(key, &value, time_of_day()));
-        Ok(pb::DataGetResponse { served: Some(self.served_by_majority()), item })
+        Ok(pb::DataGetResponse {
+            served: Some(self.served_by_majority()),
+            item,
+            context: String::new(),
+        })
     }
 
     /// Performs an operation on a serial key.
@@ -39,18 +89,18 @@ impl Open {
         &self,
         key: &Bytes,
         operation: SerialOperation,
+        id: Option<pb::OperationId>,
     ) -> Result<(Answer, pb::Served), Status> {
         let differs = match &operation {
             SerialOperation::UpdateIf { expected: None, .. } => "exists",
             _ => "does not have the expected value",
         };
-        match self.ask_serial(key, operation).await? {
+        match self.ask_serial(key, self.with_id(operation, id)?).await? {
             SerialAnswer::Answer(Answer::Refused(refusal)) => Err(refused(key, refusal)),
             SerialAnswer::Answer(answer) => Ok((answer, self.served_by_majority())),
             SerialAnswer::Differs => Err(errors::condition_failed(key, differs)),
-            other @ (SerialAnswer::Value(_) | SerialAnswer::Forgotten) => {
-                Err(errors::mismatch(&other))
-            }
+            SerialAnswer::Forgotten => Err(forgotten()),
+            other @ SerialAnswer::Value(_) => Err(errors::mismatch(&other)),
         }
     }
 
@@ -88,7 +138,7 @@ impl Open {
         known: &Known,
         request: pb::DataTransactRequest,
     ) -> Result<pb::DataTransactResponse, Status> {
-        let pb::DataTransactRequest { conditions, operations, .. } = request;
+        let pb::DataTransactRequest { conditions, operations, operation_id, .. } = request;
         let several = || {
             lacks(
                 &self.name,
@@ -120,14 +170,14 @@ impl Open {
                 return Err(errors::empty_operation());
             }
         };
-        self.check_rights(known, &key, update)?;
+        self.check_operation(known, &key, update)?;
         let kind = match update {
             Operation::Put { .. } => operation_result::Kind::Put(pb::DataPutResponse::default()),
             Operation::Delete => operation_result::Kind::Delete(pb::DataDeleteResponse::default()),
             _ => operation_result::Kind::Update(pb::DataUpdateResponse::default()),
         };
         let is_put = matches!(update, Operation::Put { .. });
-        let (answer, served) = self.perform_serial(&key, serial).await?;
+        let (answer, served) = self.perform_serial(&key, serial, operation_id).await?;
         // A text that is written only if the key exists.
         if is_put && answer == Answer::Done(false) {
             return Err(errors::condition_failed(&key, "does not exist"));
@@ -152,13 +202,20 @@ impl Open {
         match operation {
             operation::Kind::Put(put) => {
                 self.check_size(&put)?;
+                no_context(&put.context)?;
+                no_own_id(put.operation_id)?;
                 let expiry = convert::moment(put.expire_after_ms).map_or(Expiry::Never, Expiry::At);
                 let (only_if, returns_old) = (OnlyIf::Always, false);
                 Ok((put.key, Operation::Put { text: put.value, expiry, only_if, returns_old }))
             }
-            operation::Kind::Delete(delete) => Ok((delete.key, Operation::Delete)),
+            operation::Kind::Delete(delete) => {
+                no_context(&delete.context)?;
+                no_own_id(delete.operation_id)?;
+                Ok((delete.key, Operation::Delete))
+            }
             operation::Kind::Update(update) => {
                 self.check_size(&update)?;
+                no_own_id(update.operation_id)?;
                 Ok((update.key, convert::operation(update.change)?))
             }
             operation::Kind::Get(_) => {
