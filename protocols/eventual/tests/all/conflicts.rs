@@ -5,8 +5,8 @@ use crate::random;
 use crate::replica::{NOW, Replica, SECOND, bytes, put, synchronize};
 use quorate_base::Dice;
 use quorate_eventual::{
-    Answer, Bytes, Context, ExpireIf, MAX_SIBLINGS, Operation, Refusal, Rule, decode_state,
-    encode_state,
+    Answer, Ask, Bytes, Context, ExpireIf, MAX_SIBLINGS, Message, Operation, OperationId, Question,
+    Refusal, Rule, SerialAnswer, SerialOperation, Told, decode_state, encode_state,
 };
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -168,4 +168,20 @@ fn the_bytes_of_siblings_and_flags_stay_the_same() {
         assert_eq!(decode_state(&stored.into()), Ok(state));
     }
     assert_eq!(found, include_str!("conflicts.txt"), "found:\n{found}");
+}
+
+#[test]
+fn the_bytes_of_operation_ids_stay_the_same() {
+    let id = OperationId { client: 7, sequence: 9 };
+    let operation = Box::new(SerialOperation::Update(Operation::Delete));
+    let ask = Ask::Serial(SerialOperation::Once { id, operation });
+    let asked = Message::Ask(Question { id: 1, key: bytes("k"), ask });
+    let told = Message::Told { id: 1, told: Told::Serial(SerialAnswer::Forgotten) };
+    for (message, expected) in [
+        (asked, &b"\x14\x01\x01k\x02\x03\x07\0\0\0\0\0\0\0\x09\x01\x02\x01\x01"[..]),
+        (told, b"\x15\x01\x02\x03"),
+    ] {
+        assert_eq!(message.encode(), expected);
+        assert_eq!(Message::decode(&expected.into()), Ok(message));
+    }
 }

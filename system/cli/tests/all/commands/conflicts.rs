@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use serde_json::{Value, json};
 
-use super::common::{quorate, until};
+use super::common::{base_port, quorate, until};
 use super::ctl::Member;
 use super::up::Up;
 
@@ -86,7 +86,8 @@ fn puts_on_both_sides_of_a_cut_follow_the_rule() {
 #[test]
 fn redis_follows_the_rule() {
     let temporary = tempfile::tempdir().unwrap();
-    let up = Up::start(temporary.path(), "--nodes 1 --redis -- --redis-db 0=carts");
+    let flags = format!("--nodes 1 --redis --base-port {} -- --redis-db 0=carts", base_port());
+    let up = Up::again(temporary.path(), &flags);
     let run = |line: &str| quorate(temporary.path(), line).ok();
     run("keyspace create carts --kind eventual --conflicts siblings");
     let address = up.file()["members"][0]["redis"].as_str().unwrap().to_owned();

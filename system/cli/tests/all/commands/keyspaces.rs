@@ -66,6 +66,7 @@ keys      ? (no limit)
 bytes     ? (no limit)
 write     on 1 of 1 replicas before it is acknowledged
 read      compares 1 of 1 replicas
+conflicts last-writer
 requests  no limit a second at each member
 kept by   n1
           n1: it was chosen at the creation, and eventual keyspaces do not move

@@ -38,7 +38,7 @@ impl Up {
     }
 
     /// Starts a cluster and waits until it is ready.
-    fn again(directory: &Path, flags: &str) -> Up {
+    pub fn again(directory: &Path, flags: &str) -> Up {
         let mut up = Up::spawn(directory, flags);
         until("the cluster is ready", || {
             let ended = up.child.try_wait().unwrap();
