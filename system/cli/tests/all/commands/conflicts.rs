@@ -92,7 +92,7 @@ fn redis_follows_the_rule() {
     run("keyspace create carts --kind eventual --conflicts siblings");
     let address = up.file()["members"][0]["redis"].as_str().unwrap().to_owned();
     let redis = |line: &str| {
-        let mut stream = TcpStream::connect(&address).unwrap();
+        let mut stream = TcpStream::connect(address.strip_prefix("redis://").unwrap()).unwrap();
         write!(stream, "{line}\r\n").unwrap();
         let mut lines = BufReader::new(stream).lines().map(Result::unwrap);
         lines.find(|line| !line.starts_with('$') || line == "$-1").unwrap()
