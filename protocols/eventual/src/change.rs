@@ -13,6 +13,13 @@ impl Update for Value {
     type Operation = Operation;
     type Answer = Answer;
 
+    /// All versions of a key expire together. Otherwise the older ones would reappear.
+    fn share_with(&self, older: &Value) -> Option<Value> {
+        let shared =
+            || Value { content: older.content.without_changes(), expiry: self.expiry.clone() };
+        (self.expiry.stamp() > older.expiry.stamp()).then(shared)
+    }
+
     fn update(
         known: Option<&Value>,
         operation: &Operation,

@@ -234,6 +234,10 @@ impl Merge for Value {
         Value::is_expired(self, time) && !mutant!(EVENTUAL_621_ADDITION_REVIVES_EXPIRED_VALUE)
     }
 
+    fn is_empty(&self) -> bool {
+        self.content.is_empty()
+    }
+
     fn size(&self) -> usize {
         /// A name with its dot in memory.
         const ENTRY: usize = 64;

@@ -29,7 +29,10 @@ impl Usage {
     fn of<V: Update>(key: &Key, state: Option<&KeyState<V>>) -> Usage {
         let usage =
             |state: &KeyState<V>| Usage { keys: 1, bytes: (key.len() + state.size()) as u64 };
-        state.filter(|state| !state.is_tombstone()).map(usage).unwrap_or_default()
+        let has_value = |state: &&KeyState<V>| {
+            state.value(std::time::Duration::ZERO).is_some_and(|value| !value.is_empty())
+        };
+        state.filter(has_value).map(usage).unwrap_or_default()
     }
 
     /// Both amounts together.

@@ -38,6 +38,10 @@ pub trait Merge: Clone + Eq + Hash + Debug {
     fn is_expired(&self, _time: Duration) -> bool {
         false
     }
+    /// True if the value only remembers removals, as an emptied set does. Its key is then not counted.
+    fn is_empty(&self) -> bool {
+        false
+    }
 }
 
 /// A value that a replica changes for its clients: see [`Request::Update`](crate::Request::Update).
@@ -84,6 +88,10 @@ pub trait Update: Merge {
         operation: &Self::Operation,
         by: &Author,
     ) -> (Updated<Self>, Self::Answer);
+    /// The part of this addition that an older, concurrently created version must get as well: a new expiry, for instance.
+    fn share_with(&self, _older: &Self) -> Option<Self> {
+        None
+    }
 }
 
 /// The replica that performs an operation, and when.
@@ -327,14 +335,21 @@ impl<V: Update> KeyState<V> {
         let value = known.and_then(|known| known.value(time));
         let (updated, answer) = V::update(value.as_deref(), operation, &author);
         let written = known.and_then(|known| known.written.as_ref()).map(|version| version.stamp);
-        let state = match (updated, version) {
-            (Updated::Unchanged, _) => None,
-            (Updated::Replaced(value), _) => Some(KeyState::written(stamp, value)),
-            (Updated::Added(value), Some(version)) if written == Some(version) => {
-                Some(KeyState::written(version, Some(value)))
-            }
-            (Updated::Added(value), version) => {
-                Some(KeyState::created(version.unwrap_or(stamp), value))
+        let addition = |version, value| match written == Some(version) {
+            true => KeyState::written(version, Some(value)),
+            false => KeyState::created(version, value),
+        };
+        let state = match updated {
+            Updated::Unchanged => None,
+            Updated::Replaced(value) => Some(KeyState::written(stamp, value)),
+            Updated::Added(value) => {
+                let older =
+                    known.iter().flat_map(|known| known.values().rev().filter(is_live).skip(1));
+                let share = |(version, older)| Some(addition(version, value.share_with(older)?));
+                let shared: Vec<_> = older.filter_map(share).collect();
+                let mut state = addition(version.unwrap_or(stamp), value);
+                shared.iter().for_each(|shared| state.merge(shared));
+                Some(state)
             }
         };
         (state, answer)

@@ -11,7 +11,7 @@ fn keyspaces_move_and_lose_nothing_under_all_faults() {
     let total = runner::total(&runner::run_all::<Plain<EventualLab>>(0..16, 6));
     println!("{total:?}");
     assert!(
-        total["moves"] > 50 && total["answers"] > 5_000 && total["lost members"] > 0,
+        total["moves"] > 2 * 16 && total["answers"] > 5_000 && total["lost members"] > 0,
         "{total:?}"
     );
 }

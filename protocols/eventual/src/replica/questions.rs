@@ -82,7 +82,10 @@ impl<E: Engine> Replica<E> {
     }
 
     fn is_plain(&self, key: &[u8], now: Instant) -> bool {
-        self.plain.state(key).is_some_and(|state| state.value(self.time_of_day(now)).is_some())
+        let time = self.time_of_day(now);
+        self.plain
+            .state(key)
+            .is_some_and(|state| state.value(time).is_some_and(|it| it.kind(time).is_some()))
     }
 
     /// The answer to a question that this replica must not carry out.

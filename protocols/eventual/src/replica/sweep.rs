@@ -102,6 +102,12 @@ impl<E: Engine> Replica<E> {
                 );
             } else if !state.is_tombstone() && state.value(long_ago).is_none() {
                 self.step_plain(Input::Request(Request::Expire { key, place }), now, out);
+            } else if let Some(operation) =
+                state.value(long_ago).and_then(|it| it.cleanup(long_ago))
+            {
+                let (id, answers) = (OWN_REQUEST, place.replicas.len());
+                let update = Request::Update { id, key, operation, place, answers, acks: 1 };
+                self.step_plain(Input::Request(update), now, out);
             }
         }
         self.sweep.plain.next = states.next().map(|(key, _)| key);
@@ -129,7 +135,12 @@ impl<E: Engine> Replica<E> {
                     let first_visit = sweep.only_read[0].remove(&key).unwrap_or(time);
                     *sweep.only_read[1].entry(key.clone()).or_insert(first_visit)
                 });
-                (since + REGISTER_AGE * rank < time).then_some(SerialRequest::Erase { key })
+                // The view lacks writes that are not durable yet.
+                let newest = self.serial.registers().acceptor(&key);
+                let is_current =
+                    newest.is_some_and(|it| it.accepted().is_some_and(|(_, it)| *it == register));
+                (is_current && since + REGISTER_AGE * rank < time)
+                    .then_some(SerialRequest::Erase { key })
             };
             if let Some(request) = request {
                 self.step_serial(Input::Request(request), now, out);

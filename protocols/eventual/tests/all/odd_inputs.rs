@@ -99,3 +99,15 @@ fn an_addition_to_a_large_set_is_a_small_change() {
     let size = change.value(NOW).expect("a value").size();
     assert!(size < 100 && replica.members(NOW).len() == 10_001);
 }
+
+#[test]
+fn a_counter_that_two_replicas_created_expires_as_a_whole() {
+    use crate::replica::{SECOND, synchronize};
+    let mut replicas = [Replica::new(1), Replica::new(2)];
+    replicas.iter_mut().for_each(|replica| drop(replica.apply(&Operation::Add(1), NOW)));
+    synchronize(&mut replicas);
+    let only_if = quorate_eventual::ExpireIf::Always;
+    replicas[0].apply(&Operation::Expire { at: NOW + SECOND, only_if }, NOW);
+    assert_eq!(replicas[0].text(NOW).as_deref(), Some("2"));
+    assert_eq!(replicas[0].text(NOW + SECOND), None);
+}

@@ -246,7 +246,12 @@ impl<C: Change, S: Storage<C>> Registers<C, S> {
     /// a value that only a minority has accepted, and that the next proposer would not find.
     fn propose(&mut self, key: &Bytes, mut register: Register<C>, out: &mut Out<Self>) {
         let work = self.active.get_mut(key).expect("it has an attempt");
-        if work.erases && register.value().is_some() {
+        // The host has judged the age of this node's state. A newer state may have ids that clients still repeat.
+        let is_newer = || {
+            let own = self.acceptors.get(key).and_then(|own| own.accepted().cloned());
+            self.layout.is_some() && own.is_none_or(|(_, own)| own != register)
+        };
+        if work.erases && (register.value().is_some() || is_newer()) {
             self.active.remove(key);
             return out.event(Event::NotErased(key.clone(), NotErased::InUse));
         }

@@ -13,7 +13,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use quorate_base::Dice;
-use quorate_client::native::{KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettings};
+use quorate_client::native::{
+    KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettings, PlacementListRequest,
+    PlacementSetRequest,
+};
 use quorate_local::directory::MemberEntry;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -34,6 +37,8 @@ const LONE: &str = "one";
 const SPACES: [(&str, u32); 2] = [(LONE, 1), ("majority", 0)];
 /// The time limit for the members to open a new keyspace.
 const OPEN_LIMIT: Duration = Duration::from_secs(30);
+/// The pause between two changes of a weight.
+const RESHAPE: Duration = Duration::from_secs(3);
 /// The time limit for the replicas to agree after the faults. They compare all keys once a minute.
 const AGREE_LIMIT: Duration = Duration::from_secs(90);
 /// The pause between two checks.
@@ -64,6 +69,8 @@ impl Space {
             name: name.to_owned(),
             kind: KeyspaceKind::Eventual.into(),
             settings: Some(KeyspaceSettings {
+                // A member that is cut off takes writes only to the keys that it owns.
+                replicas: if quorum == 1 { members.len().min(7) as u32 } else { 0 },
                 write: quorum,
                 read: quorum,
                 ..KeyspaceSettings::default()
@@ -71,13 +78,10 @@ impl Space {
         };
         let created = connect(&urls, OPEN_LIMIT)?.keyspace_create(request).await;
         created.map_err(|error| format!("keyspace {name} cannot be created: {error}"))?;
-        let mut replicas = Vec::new();
         for member in members {
-            if keeps(member, database).await? {
-                replicas.push(member.clone());
-            }
+            await_database(member, database).await?;
         }
-        Ok(Space { name, database, replicas })
+        Ok(Space { name, database, replicas: members.to_vec() })
     }
 
     /// The contents of all replicas.
@@ -101,13 +105,12 @@ fn url(member: &MemberEntry) -> &str {
     member.redis.as_deref().expect("the members serve Redis clients")
 }
 
-/// Whether a member keeps a keyspace, once the member knows it.
-async fn keeps(member: &MemberEntry, database: usize) -> Result<bool, String> {
+/// Waits until a member knows the keyspace of a database.
+async fn await_database(member: &MemberEntry, database: usize) -> Result<(), String> {
     let begun = Instant::now();
     loop {
         match Redis::connect(url(member), database).await {
-            Ok(_) => return Ok(true),
-            Err(why) if why.contains("does not keep") => return Ok(false),
+            Ok(_) => return Ok(()),
             Err(why) if begun.elapsed() > OPEN_LIMIT => {
                 return Err(format!("{}: {why}", member.name));
             }
@@ -133,7 +136,11 @@ pub async fn storm(
     let mut course = Course::new(options, 0)?;
     let mut workers = start(options, &spaces, &course.journal, &mut course.dice);
     let lives = Arc::new(Lives::new(members.len()));
+    let mut operator = JoinSet::new();
+    let urls = members.iter().map(|member| member.client_url.clone()).collect();
+    operator.spawn(change_weights(urls, course.dice.fork(u64::MAX)));
     let Raged { raged, .. } = course.rage(options, subject, &lives, None, tell).await?;
+    drop(operator);
     while workers.join_next().await.is_some() {}
     tell(News::Progress("the replicas exchange what they missed".to_owned()));
     let mut complaints: Vec<String> = raged.err().into_iter().collect();
@@ -149,6 +156,23 @@ pub async fn storm(
     let names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
     judged.extend(writes.minority(&course.struck, &names, &spaces[0]));
     course.report(options, subject, samples, judged)
+}
+
+/// Keeps changing the weights of members. With more members than replicas, keys then move during the faults.
+async fn change_weights(urls: Vec<String>, mut dice: Dice) {
+    let Ok(client) = connect(&urls, RESHAPE) else { return };
+    loop {
+        sleep(RESHAPE).await;
+        let Ok(places) = client.placement_list(PlacementListRequest::default()).await else {
+            continue;
+        };
+        let member = places.members[dice.below(places.members.len() as u64) as usize].member;
+        let weight = Some(dice.between(1, 4) as u32);
+        // A fault may prevent the change.
+        let _ = client
+            .placement_set(PlacementSetRequest { member, weight, ..Default::default() })
+            .await;
+    }
 }
 
 /// Starts the clients: each uses one replica of one keyspace.

@@ -162,7 +162,7 @@ fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
 /// The settings of a keyspace. A limit of 0 is no limit.
 #[derive(Debug, Args)]
 pub struct Settings {
-    /// How many members keep it; fixed for an eventual one [default: 3, or as many as there are]
+    /// How many members have a copy of each key [default: 3, or as many as there are]
     #[arg(long)]
     replicas: Option<u32>,
     /// Most bytes of keys and values, old versions included (512M, 4G)
@@ -443,16 +443,16 @@ const HEADING: [&str; 6] = ["NAME", "KIND", "REPLICAS", "KEYS", "BYTES", "KEPT B
 
 fn row(keyspace: &KeyspaceInfo) -> Vec<String> {
     let (keys, bytes) = (figure(keyspace.keys), figure(keyspace.bytes));
-    let replicas = keyspace.replicas.len().to_string();
+    let replicas = super::ring::owners(keyspace, 0).len().to_string();
     vec![keyspace.name.clone(), kind(keyspace).to_owned(), replicas, keys, bytes, keepers(keyspace)]
 }
 
 fn as_json(keyspace: &KeyspaceInfo) -> Value {
     let settings = keyspace.settings.unwrap_or_default();
     let replica = |replica: &KeyspaceReplica| {
-        let KeyspaceReplica { member, name, leads, zone, why } = replica;
+        let KeyspaceReplica { member, name, leads, zone, why, partitions } = replica;
         let member = format!("{member:x}");
-        json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why})
+        json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why, "partitions": partitions})
     };
     let replicas: Vec<Value> = keyspace.replicas.iter().map(replica).collect();
     let permission = |KeyspacePermission { role, permission }: &KeyspacePermission| {

@@ -7,10 +7,11 @@ use std::os::unix::ffi::OsStringExt as _;
 use clap::{Args, Subcommand};
 use quorate_client::Client;
 use quorate_client::native::{
-    KeyspaceDescribeRequest, KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, PlacementListRequest,
+    KeyspaceDescribeRequest, KeyspaceInfo, KeyspaceListRequest, PlacementListRequest,
 };
 use quorate_node::placement::Placement;
-use quorate_store::{DEFAULT_KEYSPACE, MAX_WEIGHT, MemberPlace};
+use quorate_ring::{Assignment, NodeId, PARTITIONS, hashed, partition};
+use quorate_store::{DEFAULT_KEYSPACE, KeyspaceKind, MAX_WEIGHT, MemberPlace};
 
 use super::failure::{ERROR, Failure};
 use super::global::Global;
@@ -21,10 +22,12 @@ use super::output::{Format, Output};
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Shows which members have a key
-    #[command(after_help = "Every key of a keyspace is on all members that keep the keyspace.
+    #[command(
+        after_help = "A strong keyspace has every key on all its members. An eventual keyspace divides its keys into 256 partitions, each with members of its own.
 
 Example:
-  quorate ring show cart/7 visits --keyspace carts")]
+  quorate ring show cart/7 visits --keyspace carts"
+    )]
     Show {
         /// The keys
         #[arg(value_name = "KEY", required = true)]
@@ -79,23 +82,69 @@ async fn show(
     keys: Vec<OsString>,
 ) -> Result<(), Failure> {
     let answer = client.keyspace_describe(KeyspaceDescribeRequest { name }).await?;
-    let members = members(&answer.keyspace.unwrap_or_default());
+    let keyspace = answer.keyspace.unwrap_or_default();
+    let keys = keys.into_iter().map(OsString::into_vec);
+    let keys = keys.map(|key| (owners(&keyspace, partition(&hashed(&key))), key));
     match output.format {
         Format::Simple => {
-            for key in keys {
-                output.line([&key.into_vec()[..], b"  ", members.join(" ").as_bytes()].concat());
+            for (members, key) in keys {
+                output.line([&key[..], b"  ", members.join(" ").as_bytes()].concat());
             }
         }
         Format::Json => {
-            let key = |key: OsString| {
-                let object = Object::new().some_bytes("key", &key.into_vec());
+            let key = |(members, key): (Vec<String>, Vec<u8>)| {
+                let object = Object::new().some_bytes("key", &key);
                 object.raw("members", &names(&members)).end()
             };
-            output.line(Object::new().raw("keys", &json::list(keys.into_iter().map(key))).end());
+            output.line(Object::new().raw("keys", &json::list(keys.map(key))).end());
         }
         Format::Fields | Format::Protobuf | Format::Table => return Err(output.unsupported()),
     }
     Ok(())
+}
+
+/// The names of the members that have the keys of a partition, sorted.
+pub fn owners(keyspace: &KeyspaceInfo, partition: u8) -> Vec<String> {
+    let have_all = keyspace.replicas.iter().all(|replica| replica.partitions.is_empty());
+    let owners =
+        keyspace.replicas.iter().filter(|it| have_all || it.partitions.contains(&partition.into()));
+    let mut names: Vec<_> = owners.map(|replica| replica.name.clone()).collect();
+    names.sort();
+    names
+}
+
+/// Where a keyspace is, and where it would be.
+struct Forecast {
+    name: String,
+    now: Vec<String>,
+    then: Vec<String>,
+    /// The part of all copies of keys that would go to another member, in percent.
+    copied: usize,
+}
+
+impl Forecast {
+    fn of(
+        keyspace: &KeyspaceInfo,
+        placement: &Placement,
+        names: &BTreeMap<u64, String>,
+    ) -> Forecast {
+        let (name, replicas) =
+            (keyspace.name.clone(), keyspace.settings.unwrap_or_default().replicas.max(1) as usize);
+        let next = match KeyspaceKind::from(keyspace.kind()).is_partitioned() {
+            true => placement.assignment(&name, replicas),
+            false => {
+                Assignment::everywhere(placement.owners(&name, replicas).into_iter().map(NodeId))
+            }
+        };
+        let joining = |partition| {
+            let current = owners(keyspace, partition);
+            next.owners(partition).iter().filter(|node| !current.contains(&names[&node.0])).count()
+        };
+        let copied = (100 * (0..=u8::MAX).map(joining).sum::<usize>())
+            .div_ceil(PARTITIONS * next.copies().max(1));
+        let then: BTreeSet<_> = next.nodes().iter().map(|node| names[&node.0].clone()).collect();
+        Forecast { name, now: members(keyspace), then: then.into_iter().collect(), copied }
+    }
 }
 
 /// The names of the members that keep a keyspace, in their order.
@@ -121,35 +170,27 @@ async fn what_if(output: &mut Output, client: &Client, change: &WhatIf) -> Resul
     });
     let (placement, names) = changed(known.collect(), change)?;
     let keyspaces = client.keyspace_list(KeyspaceListRequest {}).await?.keyspaces;
-    let rows = keyspaces.iter().filter(|keyspace| keyspace.id != 0).map(|keyspace| {
-        let now = members(keyspace);
-        let replicas = keyspace.settings.unwrap_or_default().replicas.max(1) as usize;
-        let owners = placement.owners(&keyspace.name, replicas);
-        let mut then: Vec<_> = owners.iter().map(|id| names[id].clone()).collect();
-        then.sort();
-        if keyspace.kind() == KeyspaceKind::Eventual {
-            // It does not move, and loses the replicas of members that leave.
-            then = now.clone();
-            then.retain(|name| !change.remove.contains(name));
-        }
-        (keyspace.name.clone(), now, then)
-    });
-    let rows: Vec<_> = rows.collect();
+    let rows = keyspaces.iter().filter(|keyspace| keyspace.id != 0);
+    let rows: Vec<_> = rows.map(|keyspace| Forecast::of(keyspace, &placement, &names)).collect();
     match output.format {
         Format::Simple => {
-            let changing = rows.iter().filter(|(_, now, then)| now != then).count();
+            let changing = rows.iter().filter(|row| row.now != row.then).count();
             let total = format!("{changing} of {} keyspaces would change", rows.len());
-            let cells = rows.into_iter().map(|(name, now, then)| {
+            let cells = rows.into_iter().map(|Forecast { name, now, then, copied }| {
                 let then = if now == then { "the same".to_owned() } else { then.join(" ") };
-                vec![name, now.join(" "), then]
+                vec![name, now.join(" "), then, format!("{copied} %")]
             });
-            output.line(crate::columns::table(&["NAME", "NOW", "THEN"], cells).trim_end());
+            output
+                .line(crate::columns::table(&["NAME", "NOW", "THEN", "TO COPY"], cells).trim_end());
             output.line(total);
         }
         Format::Json => {
-            let row = |(name, now, then): &(String, Vec<String>, Vec<String>)| {
+            let row = |Forecast { name, now, then, copied }: &Forecast| {
                 let object = Object::new().string("name", name).raw("now", &self::names(now));
-                object.raw("then", &self::names(then)).end()
+                object
+                    .raw("then", &self::names(then))
+                    .raw("percent_to_copy", &copied.to_string())
+                    .end()
             };
             output.line(Object::new().raw("keyspaces", &json::list(rows.iter().map(row))).end());
         }

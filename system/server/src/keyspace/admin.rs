@@ -96,8 +96,13 @@ impl KeyspaceService {
         let here = self.service.host.keyspace(GroupId(keyspace.id));
         let leader = here.as_ref().and_then(|here| here.status().leader);
         let members = self.service.host.members();
+        let layout = keyspace.kind.is_partitioned().then(|| keyspace.layout());
+        let owns = |id, partition| {
+            layout.as_ref().is_some_and(|it| it.current.owners(partition).contains(&NodeId(id)))
+        };
         let replica = |id: u64| pb::KeyspaceReplica {
             member: id,
+            partitions: (0..=u8::MAX).filter(|at| owns(id, *at)).map(u32::from).collect(),
             name: members
                 .iter()
                 .find(|member| member.id.0 == id)
@@ -259,11 +264,16 @@ impl Rpcs for KeyspaceService {
     ) -> Result<Response<pb::KeyspaceResponse>, Status> {
         leader_watch::check(&self.service, request.metadata())?;
         let pb::KeyspaceCreateRequest { name, kind, settings } = request.get_ref().clone();
-        let kind = pb::KeyspaceKind::try_from(kind).map(KeyspaceKind::from).map_err(|_| {
-            let why = format!("quorate: kind {kind} is not known to this member: upgrade it");
-            Status::invalid_argument(why)
-        })?;
-        let settings = settings.unwrap_or_default().into();
+        let unknown = |what: &str, number: i32| {
+            Status::invalid_argument(format!(
+                "quorate: {what} {number} is not known to this member: upgrade it"
+            ))
+        };
+        let kind = pb::KeyspaceKind::try_from(kind).map_err(|_| unknown("kind", kind))?.into();
+        let settings = settings.unwrap_or_default();
+        pb::Conflicts::try_from(settings.conflicts)
+            .map_err(|_| unknown("the rule for conflicts", settings.conflicts))?;
+        let settings = settings.into();
         let caller = self.service.caller(&request)?;
         let created = create(&self.service, caller, name, kind, settings).await?;
         Ok(self.response(self.info(&created, &self.placement())))

@@ -2068,7 +2068,7 @@ pub struct KeyspaceAlterRequest {
     /// The keyspace.
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
-    /// See KeyspaceSettings. An EVENTUAL keyspace keeps the number with which it was created.
+    /// See KeyspaceSettings.
     #[prost(uint32, optional, tag = "2")]
     pub replicas: ::core::option::Option<u32>,
     /// See KeyspaceSettings.
@@ -2148,6 +2148,9 @@ pub struct KeyspaceReplica {
     /// Why it keeps the keyspace, in words for an operator.
     #[prost(string, tag = "5")]
     pub why: ::prost::alloc::string::String,
+    /// The partitions of an EVENTUAL keyspace whose keys the member has, from 0 to 255. A member of a STRONG keyspace has all keys.
+    #[prost(uint32, repeated, tag = "6")]
+    pub partitions: ::prost::alloc::vec::Vec<u32>,
 }
 /// A keyspace.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -3038,7 +3041,7 @@ pub struct MemberPlace {
     /// The number of keyspaces that need the member, without the default one. It has a part in those that leave it until the new members have the data.
     #[prost(uint32, tag = "6")]
     pub keyspaces: u32,
-    /// How many of them stay although the member is draining or has the weight 0, because they are EVENTUAL, or there are too few other
+    /// How many of them stay although the member is draining or has the weight 0, because there are too few other
     /// members for their replicas.
     #[prost(uint32, tag = "7")]
     pub must_stay: u32,

@@ -62,14 +62,14 @@ fn an_eventual_keyspace_is_created_shown_and_changed() {
     let described = member.prints("keyspace describe carts", "");
     let expected = "name      carts
 kind      eventual
-keys      ? (no limit)
-bytes     ? (no limit)
+keys      0 (no limit)
+bytes     0 (no limit)
 write     on 1 of 1 replicas before it is acknowledged
 read      compares 1 of 1 replicas
 conflicts last-writer
 requests  no limit a second at each member
 kept by   n1
-          n1: it was chosen at the creation, and eventual keyspaces do not move
+          n1: 256 of 256 partitions
 ";
     assert_eq!(described, expected);
     let listed = member.prints("keyspace list", "");
@@ -91,7 +91,8 @@ kept by   n1
             "write is 2, above the number of replicas, 1",
         ),
         ("keyspace alter carts --read 3", "read is 3, above the number of replicas, 1"),
-        ("keyspace alter carts --replicas 3", "keeps the 1 replicas with which it was created"),
+        ("keyspace alter carts --replicas 3", "3 replicas need as many members"),
+        ("keyspace alter carts --replicas 8", "at most 7 replicas, not 8"),
         (
             "lease grant 60 --keyspace carts",
             "keyspace \"carts\" is eventual: quorate.v1.Data and the Redis API reach it",

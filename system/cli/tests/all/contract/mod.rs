@@ -51,6 +51,7 @@ mod lock;
 mod maintenance;
 mod members;
 mod metrics;
+mod partitions;
 mod placement;
 mod range_stream;
 mod ranges;

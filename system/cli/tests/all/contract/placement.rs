@@ -21,13 +21,13 @@ use crate::support::{Cluster, Kind, eventually};
 /// How long keyspaces may take to move while the machine is busy.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-fn client_of(cluster: &Cluster) -> Client {
+pub fn client_of(cluster: &Cluster) -> Client {
     let endpoints = (0..cluster.size()).map(|i| cluster.endpoint(i).to_owned());
     Client::with_endpoints(endpoints).expect("valid endpoints")
 }
 
 /// Runs a command against the first member.
-async fn run(cluster: &Cluster, line: &str) -> Done {
+pub async fn run(cluster: &Cluster, line: &str) -> Done {
     let line = format!("{line} --endpoints {}", cluster.endpoint(0));
     let command = move || quorate(Path::new("."), &line);
     tokio::task::spawn_blocking(command).await.expect("it does not panic")

@@ -1,7 +1,7 @@
 //! The Redis port of real processes. `tests/foreign` has the clients of others.
 
 mod access;
-mod client;
+pub mod client;
 mod commands;
 mod databases;
 mod local;
