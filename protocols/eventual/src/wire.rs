@@ -9,6 +9,8 @@ use quorate_quorum::{Difference, HybridStamp, KeyRange, KeyState, Message, Token
 
 /// The first byte of a state with created versions. Any other state is the bytes of its written version, which begin with 1.
 const SEVERAL: u8 = 2;
+/// Most writes and messages fit into this size, so their buffer does not grow.
+const USUAL_BYTES: usize = 192;
 
 /// The state of a key as bytes. Equal states have equal bytes.
 pub fn encode_state(state: &KeyState<Value>) -> Vec<u8> {
@@ -89,7 +91,7 @@ pub(crate) fn unknown(found: u8, last: u8) -> DecodeError {
 
 /// A write of a journal as bytes.
 pub fn encode_write(write: &Write<Value>) -> Vec<u8> {
-    let mut bytes = Vec::new();
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
     let into = &mut bytes;
     match write {
         Write::State(key, state) => {
@@ -162,7 +164,7 @@ pub(crate) const LAST_MESSAGE: u8 = 11;
 
 /// A message between replicas as bytes.
 pub fn encode_message(message: &Message<Value>) -> Vec<u8> {
-    let mut bytes = Vec::new();
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
     let into = &mut bytes;
     let mut head = |kind: u8, token: Token| {
         into.push(kind);

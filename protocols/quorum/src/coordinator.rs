@@ -248,22 +248,22 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
 
     pub(crate) fn begin_write(&mut self, writing: Writing<V>, out: &mut Out<Self>) {
         let token = self.token();
-        self.writes.insert(token, writing);
+        self.writes.insert(token, Box::new(writing));
         self.store_everywhere(token, out);
     }
 
     fn store_everywhere(&mut self, token: Token, out: &mut Out<Self>) {
         let Some(writing) = self.writes.get_mut(&token) else { return };
         let merged_here = writing.merged_here.take();
-        let (key, state) = (writing.key.clone(), writing.state.clone());
         let is_new = writing.replaces;
         for to in writing.missing().collect::<Vec<_>>() {
             if let Some((stamp, after)) = merged_here.filter(|_| to == self.config.id) {
                 self.send(after, to, Message::Stored { token, stamp }, out);
                 continue;
             }
+            let writing = &self.writes[&token];
+            let (key, state) = (writing.key.clone(), writing.state.clone());
             let voucher = if is_new { None } else { self.voucher(to, &key, &state) };
-            let (key, state) = (key.clone(), state.clone());
             self.send(Ticket(0), to, Message::Store { token, key, state, voucher }, out);
         }
     }
@@ -376,7 +376,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         }
         let (token, key) = (self.token(), reading.key.clone());
         let replicas = reading.place.replicas.clone();
-        self.reads.insert(token, reading);
+        self.reads.insert(token, Box::new(reading));
         for to in replicas {
             self.send(Ticket(0), to, Message::Fetch { token, key: key.clone() }, out);
         }
@@ -403,7 +403,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             self.answer(token, now, out);
         }
         if is_complete && let Some(reading) = self.reads.remove(&token) {
-            self.repair(reading, out);
+            self.repair(&reading, out);
         }
     }
 
@@ -444,7 +444,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
     }
 
     /// Sends the newest state to the replicas that answered with an older one. Nobody waits for that.
-    fn repair(&mut self, reading: Reading<V>, out: &mut Out<Self>) {
+    fn repair(&mut self, reading: &Reading<V>, out: &mut Out<Self>) {
         let Some(newest) = reading.newest() else { return };
         for (to, state) in &reading.found {
             if state.as_ref() != Some(&newest) {
@@ -470,7 +470,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
                 let answers = reading.found.len();
                 Self::finish(reading.id, Outcome::Unknown { answers }, out);
             }
-            self.repair(reading, out);
+            self.repair(&reading, out);
         }
     }
 }

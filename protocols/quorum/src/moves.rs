@@ -44,14 +44,14 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             writing.place = Place::in_layout(layout, &writing.key);
             writing.has.clear();
             writing.is_local = false;
-            self.begin_write(writing, out);
+            self.begin_write(*writing, out);
         }
         for mut reading in std::mem::take(&mut self.reads).into_values().filter(|it| it.is_open) {
             reading.place = Place::in_layout(layout, &reading.key);
             reading.found.clear();
             // Collections wait for the reads of replicas only.
             if reading.place.replicas.contains(&self.config.id) {
-                self.read(reading, out);
+                self.read(*reading, out);
             } else {
                 Self::refuse(reading.id, Refusal::NoReplica(reading.place.replicas), out);
             }

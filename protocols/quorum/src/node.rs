@@ -74,13 +74,13 @@ pub struct Node<V: Update, S = Memory<V>> {
     durable: Ticket,
     /// Messages of this node to itself.
     own: VecDeque<Message<V>>,
-    /// Those that wait for a write.
-    own_later: Vec<(Ticket, Message<V>)>,
+    /// Messages to itself that wait for a write, in the order of the writes.
+    own_later: VecDeque<(Ticket, Message<V>)>,
     pub(crate) replica: Replica<V, S>,
     pub(crate) hints: Hints<V>,
     // Tokens ascend and all operations wait equally long, so the first operation of each map is the first to end.
-    pub(crate) writes: BTreeMap<Token, Writing<V>>,
-    pub(crate) reads: BTreeMap<Token, Reading<V>>,
+    pub(crate) writes: BTreeMap<Token, Box<Writing<V>>>,
+    pub(crate) reads: BTreeMap<Token, Box<Reading<V>>>,
     pub(crate) burials: BTreeMap<Token, Burial>,
     pub(crate) buried_later: Vec<BuriedLater>,
     pub(crate) sessions: BTreeMap<NodeId, Session>,
@@ -132,7 +132,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             tokens: 0,
             durable: Ticket(0),
             own: VecDeque::new(),
-            own_later: Vec::new(),
+            own_later: VecDeque::new(),
             replica: Replica::new(storage, floor, Token { run, number: 0 }),
             hints: Hints::default(),
             writes: BTreeMap::new(),
@@ -242,7 +242,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         } else if after <= self.durable {
             self.own.push_back(message);
         } else {
-            self.own_later.push((after, message));
+            let at = self.own_later.partition_point(|(ticket, _)| *ticket <= after);
+            self.own_later.insert(at, (after, message));
         }
     }
 
@@ -334,9 +335,8 @@ impl<V: Update, S: Storage<V>> Protocol for Node<V, S> {
             Input::Durable(ticket) => {
                 self.durable = ticket;
                 self.replica.durable(ticket);
-                for (after, message) in std::mem::take(&mut self.own_later) {
-                    self.send(after, self.config.id, message, out);
-                }
+                let ready = self.own_later.partition_point(|(after, _)| *after <= ticket);
+                self.own.extend(self.own_later.drain(..ready).map(|(_, message)| message));
             }
             Input::Timeout => {
                 self.end_operations(now, out);

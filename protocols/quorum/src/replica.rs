@@ -54,8 +54,8 @@ pub(crate) struct Replica<V, S> {
     storage: S,
     /// The writes that are not durable yet, in their order.
     pending: VecDeque<(Ticket, Write<V>)>,
-    /// The newest state of each key that they change, with its write. `None` for a key that is gone.
-    changed: BTreeMap<Key, (Ticket, Option<KeyState<V>>)>,
+    /// The last of these writes for each key that they change.
+    changed: BTreeMap<Key, Ticket>,
     tree: Tree,
     /// The keys that the tree has counted.
     pub(crate) usage: Usage,
@@ -119,9 +119,10 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
             let Some((_, write)) = self.pending.pop_front() else { break };
             self.storage.apply(&write);
             if let Write::State(key, _) | Write::Collected(key) = &write
-                && self.changed.get(key).is_some_and(|(changed, _)| *changed <= ticket)
+                && let Some((key, last)) = self.changed.remove_entry(key)
+                && last > ticket
             {
-                self.changed.remove(key);
+                self.changed.insert(key, last);
             }
         }
         self.storage.publish();
@@ -130,9 +131,16 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
     /// The state of a key, and the write after which it may be told: a reader must not see what a power failure can take back.
     pub(crate) fn fetch(&self, key: &[u8]) -> (Ticket, Option<KeyState<V>>) {
         match self.changed.get(key) {
-            Some((ticket, state)) => (*ticket, state.clone()),
+            Some(ticket) => (*ticket, self.pending_state(*ticket)),
             None => (Ticket(0), self.storage.get(key)),
         }
+    }
+
+    /// The state that a pending write gives its key; `None` if the write removes the key.
+    fn pending_state(&self, ticket: Ticket) -> Option<KeyState<V>> {
+        let at = self.pending.partition_point(|(written, _)| *written < ticket);
+        let Write::State(_, state) = &self.pending[at].1 else { return None };
+        Some(state.clone())
     }
 
     pub(crate) fn state(&self, key: &[u8]) -> Option<KeyState<V>> {
@@ -161,12 +169,12 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
             self.usage =
                 self.usage.plus(Usage::of(&key, new.as_ref())).minus(Usage::of(&key, known));
         }
-        let write = match &new {
-            Some(state) => Write::State(key.clone(), state.clone()),
+        let write = match new {
+            Some(state) => Write::State(key.clone(), state),
             None => Write::Collected(key.clone()),
         };
         let ticket = self.write(write, out);
-        self.changed.insert(key, (ticket, new));
+        self.changed.insert(key, ticket);
         ticket
     }
 
@@ -268,14 +276,14 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         let mut changed = self.changed.range::<Key, _>(bounds(range)).peekable();
         std::iter::from_fn(move || {
             loop {
-                let Some((key, (_, state))) = changed.peek().copied() else { return stored.next() };
+                let Some((key, ticket)) = changed.peek().copied() else { return stored.next() };
                 if stored.peek().is_some_and(|(stored, _)| stored < key) {
                     return stored.next();
                 }
                 stored.next_if(|(stored, _)| stored == key);
                 changed.next();
-                if let Some(state) = state {
-                    return Some((key.clone(), state.clone()));
+                if let Some(state) = self.pending_state(*ticket) {
+                    return Some((key.clone(), state));
                 }
             }
         })

@@ -192,7 +192,10 @@ impl<E: Engine> Replica<E> {
             self.store.apply(&entry).expect("this replica has written the entry");
         }
         self.store.publish();
-        self.sweep.keys_changed(now + self.upkeep.step);
+        if let Some(write) = self.sweep.awaits {
+            self.sweep.keys_changed(now + self.upkeep.step);
+            self.sweep.awaits = Some(write).filter(|write| *write > ticket);
+        }
         self.step_serial(Input::Durable(ticket), now, out);
         self.step_plain(Input::Durable(ticket), now, out);
     }
@@ -277,7 +280,12 @@ impl<E: Engine> Replica<E> {
         call(&mut self.plain, &mut inner);
         for output in inner.take() {
             match output {
-                Output::Write(_, write) => self.write(wire::encode_write(&write), out),
+                Output::Write(ticket, write) => {
+                    if matches!(&write, quorum::Write::State(_, state) if sweep::may_end(state)) {
+                        self.sweep.awaits = Some(ticket);
+                    }
+                    self.write(wire::encode_write(&write), out);
+                }
                 Output::Send(after, to, message) => self.send(after, to, Body::Plain(message), out),
                 Output::Event(quorum::Event::Finished { id, outcome }) => {
                     self.tell(id, told(outcome))
@@ -305,8 +313,8 @@ impl<E: Engine> Replica<E> {
         call(&mut self.serial, &mut inner);
         for output in inner.take() {
             match output {
-                Output::Write(_, write) => {
-                    self.has_serial_keys = true;
+                Output::Write(ticket, write) => {
+                    (self.has_serial_keys, self.sweep.awaits) = (true, Some(ticket));
                     if let registers::Write::Erased(key) = &write {
                         self.copy.register_erased(key);
                     }

@@ -3,8 +3,8 @@
 use super::{OWN_REQUEST, Replica};
 use crate::serial::{SerialOperation, SerialRequest};
 use crate::storage::{read_range, read_registers};
-use crate::{Merge, Node, Value};
-use quorate_base::{Input, Instant, Out, mutant};
+use crate::{KeyState, Merge, Node, Value};
+use quorate_base::{Input, Instant, Out, Ticket, mutant};
 use quorate_engine::Engine;
 use quorate_quorum::{Key, KeyRange, Place, Request, Usage};
 use quorate_ring::Phase;
@@ -42,6 +42,8 @@ impl Pass {
 pub(super) struct Sweep {
     /// The time of the next step; `None` while no key needs a visit.
     pub wakes: Option<Instant>,
+    /// The last write that needs a visit, until it is durable.
+    pub awaits: Option<Ticket>,
     plain: Pass,
     serial: Pass,
     /// The serial keys that the last complete pass has counted.
@@ -58,6 +60,11 @@ impl Sweep {
         (self.plain.again, self.serial.again) = (true, true);
         self.wakes.get_or_insert(at);
     }
+}
+
+/// True if the space of a plain key can be freed some time without another write.
+pub(super) fn may_end(state: &KeyState<Value>) -> bool {
+    state.is_tombstone() || state.values().any(|(_, value)| value.expires())
 }
 
 impl<E: Engine> Replica<E> {
@@ -89,8 +96,7 @@ impl<E: Engine> Replica<E> {
         let (store, view) = (self.store.clone(), self.store.view());
         let mut states = read_range(&view, &range).map_while(|pair| store.checked(pair));
         for (key, state) in states.by_ref().take(STEP) {
-            let may_end = state.is_tombstone() || state.values().any(|(_, value)| value.expires());
-            let Some(rank) = self.rank(&key).filter(|_| may_end) else { continue };
+            let Some(rank) = self.rank(&key).filter(|_| may_end(&state)) else { continue };
             self.sweep.plain.again = true;
             let long_ago = self.time_of_day(now).saturating_sub(self.upkeep.tombstone_age * rank);
             let place = Place::in_layout(&self.layout, &key);

@@ -1,8 +1,8 @@
 //! The course of a test of eventual keyspaces: clients count, add to sets and write strings through the Redis ports of all
 //! replicas during the faults. Afterwards the replicas must agree on contents that have every acknowledged write.
 //!
-//! There are two keyspaces with three replicas each. In the first one, one replica is enough for a write or a read. In the
-//! second one both need a majority, so a read finds every acknowledged write.
+//! There are two keyspaces. The first has a replica on each member, and one is enough for a write or a read. The second has
+//! three replicas and needs majorities, so a read finds every acknowledged write.
 
 mod judge;
 mod redis;

@@ -29,7 +29,7 @@ use quorate_eventual::{Message, Request, Told};
 use quorate_node::GroupId;
 use quorate_node::catalogue::RunningGroup;
 use quorate_ring::Layout;
-use quorate_storage::engine::{Generations, LsmEngine, Options, Resources, View};
+use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
 use quorate_storage::{DataDir, WITHOUT_ITS_DATA};
 use quorate_store::{Keyspace, KeyspaceKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +38,10 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
-type Node = quorate_eventual::Node<LsmEngine>;
+type Node = quorate_eventual::Node<Cached<LsmEngine>>;
+
+/// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
+const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
 
 /// What clients and the thread share of one keyspace.
 struct Group {
@@ -54,7 +57,7 @@ struct Group {
 struct Published {
     layout: Layout,
     /// The newest durable state of the replica; `None` if this member has no replica.
-    view: Option<View>,
+    view: Option<Cached<View>>,
     /// The size of the replica.
     usage: Usage,
 }
@@ -182,8 +185,7 @@ impl Groups {
         (first, tail): (u64, Vec<Bytes>),
     ) -> Result<(), String> {
         let say = |error: &dyn std::fmt::Display| format!("the state of {id}: {error}");
-        let generations =
-            Generations::open_with(path, Options::small(), resources).map_err(|e| say(&e))?;
+        let generations = Generations::open_with(path, ENGINE, resources).map_err(|e| say(&e))?;
         let engine = generations.open_current().map_err(|e| say(&e))?;
         let applied = engine.mark();
 

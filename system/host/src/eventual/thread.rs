@@ -12,7 +12,7 @@ use quorate_eventual::{Event, Message, Replica, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
 use quorate_quorum::Config;
 use quorate_storage::Record;
-use quorate_storage::engine::Generations;
+use quorate_storage::engine::{Generations, RowCache};
 use quorate_store::{Engine, Keyspace, KeyspaceKind, Keyspaces};
 use quorate_wire::hello::Purpose;
 use quorate_wire::peer::put_framed;
@@ -27,11 +27,15 @@ use tokio::task::JoinHandle;
 /// How often the thread trims the journals and checks its connections.
 const TEND: Duration = Duration::from_secs(1);
 /// The most inputs of one turn. What a turn returns then fits into small buffers, which cost less than large ones.
-const TURN: usize = 128;
+const TURN: usize = 64;
 /// The pause between two warnings about wrong clocks.
 const WARN: Duration = Duration::from_secs(60);
 /// The journal keeps at most this many writes that the engine could have on disk.
 const UNSYNCED: u64 = 100_000;
+/// The same for a replica without new writes.
+const UNSYNCED_AT_REST: u64 = 1_000;
+/// The size of the row cache that all replicas share.
+const ROW_CACHE_BYTES: u64 = 32 << 20;
 
 /// The thread before its start.
 pub struct Thread {
@@ -58,6 +62,8 @@ struct Files {
     /// Writes up to this one are not in the journal any more.
     trimmed: u64,
     sync_asked: u64,
+    /// The number of the last write when the journal was last looked at.
+    tended: u64,
     _generations: Generations,
 }
 
@@ -70,6 +76,8 @@ struct Worker {
     waiting: Vec<Opened>,
     /// Replicas that close when they are idle.
     closing: Vec<GroupId>,
+    /// Created for the first replica.
+    rows: Option<Arc<RowCache>>,
     suspects: BTreeSet<NodeId>,
     /// When the next warning about a wrong clock may be logged.
     warns_at: Instant,
@@ -92,6 +100,7 @@ impl Thread {
             waiting: Vec::new(),
             catalogue: Arc::default(),
             closing: Vec::new(),
+            rows: None,
             suspects: BTreeSet::new(),
             warns_at: Instant(0),
             links: BTreeMap::new(),
@@ -127,7 +136,7 @@ impl Worker {
             self.work(work, now);
             if tends {
                 tended = now;
-                self.tend();
+                self.tend(now);
             }
             self.links.values().for_each(|(_, link, _)| link.flush());
             self.thread.member.stopping.log.wait_for_space().await;
@@ -225,9 +234,10 @@ impl Worker {
             ..Config::new(self.thread.member.id)
         };
         let dice = Dice::new(self.thread.dice.next_u64());
+        let rows = self.rows.get_or_insert_with(|| RowCache::new(ROW_CACHE_BYTES)).clone();
         let Some(running) = self.node(opened.id, now) else { return self.waiting.push(opened) };
         let Opened { id, engine, applied, tail, last, generations } = opened;
-        let trimmed = engine.synced();
+        let (trimmed, engine) = (engine.synced(), rows.before(engine));
         let start = Start { config, upkeep: Upkeep::default(), engine, applied, tail, dice };
         match running.turn.protocol().with_replica(start, now) {
             Ok(node) => running.turn = Turn::new(node),
@@ -237,6 +247,7 @@ impl Worker {
             journaled: last,
             trimmed,
             sync_asked: trimmed,
+            tended: last,
             _generations: generations,
         });
         running.publish();
@@ -344,9 +355,15 @@ impl Worker {
     }
 
     /// Follows changes of the members' addresses, trims the journals, and publishes the sizes.
-    fn tend(&mut self) {
+    fn tend(&mut self, now: Instant) {
         if !self.links.is_empty() {
             self.connect();
+        }
+        // A new view lets go of the memtables that were flushed meanwhile.
+        let durable: Vec<_> =
+            self.running.iter().map(|(id, running)| (*id, running.turn.durable())).collect();
+        for (id, ticket) in durable {
+            self.turn(id, std::iter::once(Input::Durable(ticket)), now);
         }
         for (id, running) in &mut self.running {
             running.publish();
@@ -395,7 +412,9 @@ impl Running {
     /// Frees the writes that the engine has on disk, and asks it for a sync if the journal keeps many others.
     fn trim(&mut self) -> Option<Record> {
         let synced = self.turn.protocol().replica()?.store().engine().synced();
-        if self.files.as_ref()?.journaled > synced + UNSYNCED {
+        let files = self.files.as_mut()?;
+        let is_at_rest = std::mem::replace(&mut files.tended, files.journaled) == files.journaled;
+        if files.journaled > synced + if is_at_rest { UNSYNCED_AT_REST } else { UNSYNCED } {
             self.request_sync();
         }
         let files = self.files.as_mut().filter(|files| synced > files.trimmed)?;

@@ -31,7 +31,7 @@
 //! [`MAX_KEY_BYTES`], a limit of the table format; the store must refuse longer ones. A delete takes room until a merge
 //! into the last level drops it; when a tenth of all entries are deletes, such a merge is forced.
 //!
-//! [`Generations`] replaces one engine by another, to install a leader's snapshot.
+//! [`Generations`] replaces one engine by another, to install a leader's snapshot. [`RowCache`] makes reads of single keys faster.
 
 mod budget;
 mod disposal;
@@ -44,6 +44,7 @@ mod merge_iter;
 mod overflow;
 mod repair;
 mod resources;
+mod row_cache;
 mod sorted;
 mod state;
 mod tables;
@@ -56,6 +57,7 @@ pub use error::StateError;
 pub use generations::{Generations, OpenGeneration};
 pub use lsm::{LsmEngine, Stats};
 pub use resources::{Limits, Resources};
+pub use row_cache::{Cached, RowCache};
 pub use state::View;
 
 /// The longest key, in bytes; the shortest has one byte. The engine panics on longer keys.
