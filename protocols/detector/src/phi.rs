@@ -115,7 +115,7 @@ impl PhiAccrual {
     }
 
     /// Forgives the silence until now, which was not the node's fault.
-    pub(crate) fn excuse(&mut self, now: Instant) {
+    pub fn excuse(&mut self, now: Instant) {
         self.last = now;
     }
 }

@@ -13,7 +13,7 @@
 //! - *The cost is constant*: messages per node and period do not depend on the number of members.
 //!
 //! Nodes learn of a change at different times, so two nodes may disagree for a moment. What must never disagree, such as who
-//! owns a lock, needs a consensus.
+//! owns a lock, needs a consensus. [`Gossip`] is SWIM among members that a consensus has decided.
 //!
 //! # The rules
 //!
@@ -89,6 +89,7 @@
 #![deny(missing_docs)]
 
 mod config;
+mod gossip;
 mod members;
 mod message;
 #[doc(hidden)]
@@ -97,6 +98,7 @@ mod order;
 mod swim;
 
 pub use config::{Config, ConfigError};
+pub use gossip::{Gossip, Health, Suspicion};
 pub use message::{Body, Claim, Incarnation, Message, Request, State, Update};
 pub use quorate_base::NodeId;
 pub use swim::Swim;

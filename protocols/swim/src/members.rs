@@ -36,6 +36,10 @@ impl Members {
         self.known.get(&member).map(|known| known.claim)
     }
 
+    pub(crate) fn remove(&mut self, member: NodeId) {
+        self.known.remove(&member);
+    }
+
     /// All claims, by member.
     pub(crate) fn all(&self) -> impl Iterator<Item = Update> {
         self.known.iter().map(|(member, known)| Update { member: *member, claim: known.claim })

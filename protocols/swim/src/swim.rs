@@ -58,6 +58,7 @@ pub struct Swim {
     indirect_pings: BTreeMap<u64, IndirectPing>,
     /// The node's periods and timeouts are so many times longer, plus one.
     health_multiplier: u32,
+    most_unhealthy: u32,
     /// The number of finished periods. Everything that takes long is measured in them: a node that stands still learns nothing
     /// meanwhile, so no time passes for it.
     period: u64,
@@ -93,6 +94,7 @@ impl Swim {
             probe: None,
             indirect_pings: BTreeMap::new(),
             health_multiplier: 0,
+            most_unhealthy: MOST_UNHEALTHY,
             period: 0,
             period_ends: now + Duration::from_nanos(phase),
         })
@@ -119,6 +121,32 @@ impl Swim {
         self.health_multiplier
     }
 
+    /// The same node with periods and timeouts that never grow.
+    pub(crate) fn without_health_multiplier(self) -> Swim {
+        Swim { most_unhealthy: 0, ..self }
+    }
+
+    /// The number of finished periods.
+    pub(crate) fn periods(&self) -> u64 {
+        self.period
+    }
+
+    pub(crate) fn state(&self, member: NodeId) -> Option<State> {
+        self.members.claim(member).map(|claim| claim.state)
+    }
+
+    /// Adds a member that was not heard yet. Every other claim about the member is newer than this one.
+    pub(crate) fn add(&mut self, member: NodeId) {
+        let claim = Claim { incarnation: 0, state: State::Alive };
+        self.members.learn(Update { member, claim }, self.period);
+        self.order.insert(member, &mut self.dice);
+    }
+
+    /// Forgets a member without telling anybody.
+    pub(crate) fn remove(&mut self, member: NodeId) {
+        self.members.remove(member);
+    }
+
     /// Begins an incarnation. No message of it may leave before it is stored: a restarted node would begin it again.
     fn begin_incarnation(&mut self, incarnation: u64, out: &mut Out<Self>) {
         self.incarnation = incarnation;
@@ -142,14 +170,14 @@ impl Swim {
         self.send_with(to, body, self.members.all().collect(), out);
     }
 
-    fn ping(&mut self, target: NodeId, out: &mut Out<Self>) -> u64 {
+    pub(crate) fn ping(&mut self, target: NodeId, out: &mut Out<Self>) -> u64 {
         self.pings += 1;
         self.send(target, Body::Ping { number: self.pings }, out);
         self.pings
     }
 
     fn raise_health_multiplier(&mut self) {
-        self.health_multiplier = MOST_UNHEALTHY.min(self.health_multiplier + 1);
+        self.health_multiplier = self.most_unhealthy.min(self.health_multiplier + 1);
     }
 
     /// Learns a claim, and tells the host if it is new.

@@ -4,6 +4,7 @@ mod bench;
 #[path = "../../examples/swim/cluster.rs"]
 mod cluster;
 mod figures;
+mod gossip;
 mod laws;
 mod mutants;
 mod odd_inputs;
