@@ -8,6 +8,8 @@ use clap::{Args, Subcommand};
 use quorate_local::DATA_DIR;
 use quorate_local::control::{self, Action, EVERYBODY, Request};
 
+use crate::ctl::suspicion;
+
 /// Stop, kill, pause or cut off members of the cluster that `quorate up` runs.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
@@ -28,13 +30,21 @@ use quorate_local::control::{self, Action, EVERYBODY, Request};
   quorate node disk n2 hang
   quorate node disk n2 ok
 
-All of it can be combined; `quorate status` tells what is amiss.")]
+All of it can be combined; `quorate status` tells what is amiss, and `quorate node suspicion` what the members have noticed.")]
 pub struct NodeArguments {
     #[command(subcommand)]
-    command: NodeCommand,
+    command: Command,
     /// The data directory of the cluster
     #[arg(long, value_name = "DIR", global = true, default_value = DATA_DIR)]
     data_dir: PathBuf,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    #[command(flatten)]
+    Control(NodeCommand),
+    /// Show which members suspect which others to have failed; with --endpoints, in any cluster
+    Suspicion(Box<suspicion::Arguments>),
 }
 
 #[derive(Subcommand, Debug)]
@@ -129,9 +139,12 @@ impl NodeCommand {
     }
 }
 
-/// Sends the request to the supervisor.
+/// Runs the command. The supervisor carries out all that control a member.
 pub fn main(arguments: NodeArguments) -> ExitCode {
-    let answer = control::ask(&arguments.data_dir, &arguments.command.request());
+    let answer = match arguments.command {
+        Command::Control(command) => control::ask(&arguments.data_dir, &command.request()),
+        Command::Suspicion(flags) => return suspicion::main(*flags, &arguments.data_dir),
+    };
     match answer {
         Ok(answer) if answer.ok => {
             println!("{}", answer.text);

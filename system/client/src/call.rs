@@ -7,10 +7,11 @@ use bytes::Bytes;
 use prost::Message;
 use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataValue};
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use quorate_wire::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
 use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::native::v1::GossipAvoidResponse;
 
 use crate::channel::Channel;
 use crate::encoded;
@@ -155,8 +156,7 @@ impl Client {
         let mut refreshed = false;
         loop {
             let (index, slot) = attempts.next(self).await;
-            if let Err(error) = self.find_out(slot, attempts.made).await {
-                attempts.note(index, slot, &error);
+            if !self.check_endpoint(index, attempts).await {
                 continue;
             }
             let answer = match self.request(slot, request.clone()).await {
@@ -197,25 +197,34 @@ impl Client {
     /// Checks that a member answers at an endpoint, if the client has other endpoints. The kernel of a suspended member
     /// still accepts connections. A write sent there gets no response, and must not be sent elsewhere because it may
     /// still be applied. So this check comes before the write.
-    pub(crate) async fn find_out(&self, slot: &Slot, attempt: usize) -> Result<(), Error> {
-        let count = self.shared.picker.count();
-        if count == 1 || slot.has_answered() {
-            return Ok(());
+    ///
+    /// The check asks whom to avoid, because a member that is cut off leaves a write unanswered too. Returns false if the call
+    /// must go on with the next endpoint.
+    pub(crate) async fn check_endpoint(&self, index: usize, attempts: &mut Attempts) -> bool {
+        let (picker, options) = (&self.shared.picker, &self.shared.options);
+        let (count, slot) = (picker.count(), picker.slot(index));
+        if count == 1 || slot.is_checked() {
+            return true;
         }
         // The first round waits less at each endpoint, because another endpoint may answer.
-        let patience = self.shared.options.dial_timeout;
-        let patience = if attempt <= count { patience / 4 } else { patience };
+        let patience = options.dial_timeout / if attempts.made <= count { 4 } else { 1 };
         let request = Request::new(Bytes::new());
-        let (channel, options) = (slot.channel.clone(), &self.shared.options);
-        let status = encoded::unary(channel, options, Rpc::MaintenanceStatus, request);
-        match tokio::time::timeout(patience, status).await {
+        let answer = encoded::unary(slot.channel.clone(), options, Rpc::GossipAvoid, request);
+        match tokio::time::timeout(patience, answer).await {
+            Ok(Ok(answer)) => match GossipAvoidResponse::decode(answer.into_inner()) {
+                Ok(answer) => picker.advise(slot, &answer),
+                Err(_) => slot.gave_no_advice(false),
+            },
             // Any response proves that the member answers. The request itself reports a failed connection.
-            Ok(_) => Ok(()),
+            Ok(Err(status)) => slot.gave_no_advice(status.code() != Code::Unimplemented),
             Err(_) => {
                 let reasons = format!("{} (no answer within {patience:?})", slot.name);
-                Err(Error::NotConnected { reasons })
+                attempts.note(index, slot, &Error::NotConnected { reasons });
+                slot.suspect();
+                return false;
             }
         }
+        !picker.has_better(slot, &attempts.tried)
     }
 
     /// Builds a request for this endpoint, with the token if the client uses one. Fetches a missing token first.

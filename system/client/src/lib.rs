@@ -3,7 +3,7 @@
 #![doc = concat!("```no_run\n", include_str!("../examples/greeting.rs"), "```")]
 //!
 //! [`Client`] is a cheap handle over one channel per endpoint. A call asks the endpoints in turn and skips those that
-//! cannot be reached. The client retries what etcd's own clients retry: reads when a member is unavailable, writes only
+//! cannot be reached, or that the members suspect. The client retries what etcd's own clients retry: reads when a member is unavailable, writes only
 //! when they were never sent. An [`Error`] says whether a failed write was not applied or whether that is unknown, and
 //! carries etcd's text.
 //!

@@ -1,7 +1,9 @@
-//! The calls of Quorate's own API for guards, keyspaces and the places of members. Those for keys are in [`crate::data`].
+//! The calls of Quorate's own API for guards, keyspaces, backups and members. Those for keys are in [`crate::data`].
 
 use quorate_wire::etcd::rpcs::Rpc;
 use quorate_wire::native::v1 as pb;
+use quorate_wire::native::v1::backup_client::BackupClient;
+use tonic::Streaming;
 
 use crate::call::Kind;
 use crate::{Client, Error};
@@ -45,4 +47,22 @@ calls! {
     Write PlacementSet as placement_set: PlacementSetRequest -> PlacementSetResponse;
     /// Lists the zones and weights of all members.
     Read PlacementList as placement_list: PlacementListRequest -> PlacementListResponse;
+    /// Lists what one member believes about the others; see [`Client::only`].
+    Read GossipSuspicion as gossip_suspicion: GossipSuspicionRequest -> GossipSuspicionResponse;
+}
+
+impl Client {
+    /// Streams the backup of an eventual keyspace.
+    ///
+    /// # Errors
+    /// Any [`Error`]. A cluster below level 7 answers Unimplemented.
+    pub async fn backup_save(
+        &self,
+        request: pb::BackupSaveRequest,
+    ) -> Result<Streaming<pb::BackupSaveResponse>, Error> {
+        self.call(Kind::Read, request, |channel, request| async move {
+            BackupClient::new(channel).save(request).await
+        })
+        .await
+    }
 }

@@ -78,8 +78,7 @@ async fn open<R: Opens>(
 ) -> (Attempts, Result<R::Stream, Error>) {
     while attempts.made < MAX_ATTEMPTS {
         let (index, slot) = attempts.next(&client).await;
-        if let Err(error) = client.find_out(slot, attempts.made).await {
-            attempts.note(index, slot, &error);
+        if !client.check_endpoint(index, &mut attempts).await {
             continue;
         }
         let error = match request.open_at(&client, slot).await {

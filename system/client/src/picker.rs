@@ -3,12 +3,15 @@
 //! The endpoints take turns. After an endpoint could not be reached, it is skipped for a while, so that one dead member
 //! of three does not cost every third call a refused connection. If no other endpoint is left, it is tried all the
 //! same. (tonic's own balanced channel keeps calling a dead endpoint, so it is not used.)
+//!
+//! Members of Quorate also say whom they suspect, and whether they are cut off themselves. Such endpoints are asked last.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
+use quorate_wire::native::v1::GossipAvoidResponse;
 use tonic::transport::Endpoint;
 
 use crate::channel::Channel;
@@ -18,6 +21,33 @@ use crate::options::{Options, Tls};
 
 /// How long an endpoint is skipped after it could not be reached.
 const PASS_OVER: Duration = Duration::from_millis(500);
+
+/// How often an endpoint in use is asked whom to avoid.
+const ASK_EVERY: Duration = Duration::from_secs(1);
+
+/// How long an endpoint is avoided. The other members repeat their advice before this time ends.
+const AVOID: Duration = Duration::from_secs(3);
+
+/// The order in which endpoints are asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Trusted,
+    /// The member answers clients, but it does not reach a majority.
+    CutOff,
+    /// The member may not answer at all.
+    Suspected,
+}
+
+/// What gossip says about an endpoint.
+#[derive(Debug, Default)]
+struct Advice {
+    /// The id of the member, once it has given advice.
+    member: Option<u64>,
+    /// When the endpoint was last asked for advice; `None` if it has no gossip.
+    asked: Option<Instant>,
+    /// Why and since when the endpoint is avoided.
+    avoided: Option<(Rank, Instant)>,
+}
 
 /// One endpoint and its channel. The channel connects at its first use, and again after the connection breaks.
 #[derive(Debug)]
@@ -30,6 +60,7 @@ pub(crate) struct Slot {
     /// The endpoint has answered, and no call has timed out or failed to connect since.
     has_answered: AtomicBool,
     unreachable_since: Mutex<Option<Instant>>,
+    advice: Mutex<Advice>,
 }
 
 impl Slot {
@@ -40,9 +71,33 @@ impl Slot {
         *since = if reached { None } else { Some(Instant::now()) };
     }
 
-    /// Whether the endpoint answered the last call.
-    pub(crate) fn has_answered(&self) -> bool {
+    /// Whether the endpoint answered the last call, and its advice is recent.
+    pub(crate) fn is_checked(&self) -> bool {
         self.has_answered.load(Ordering::Relaxed)
+            && self.advice().asked.is_none_or(|asked| asked.elapsed() < ASK_EVERY)
+    }
+
+    /// Records that the endpoint answered without advice. It is asked again only if it has gossip.
+    pub(crate) fn gave_no_advice(&self, has_gossip: bool) {
+        *self.advice() = Advice { asked: has_gossip.then(Instant::now), ..Advice::default() };
+    }
+
+    /// Avoids the endpoint for a while.
+    pub(crate) fn suspect(&self) {
+        self.advice().avoided = Some((Rank::Suspected, Instant::now()));
+    }
+
+    fn advice(&self) -> MutexGuard<'_, Advice> {
+        self.advice.lock().expect("nothing panics with the lock held")
+    }
+
+    fn rank(&self, now: Instant) -> Rank {
+        if self.is_passed_over(now) {
+            return Rank::Suspected;
+        }
+        let avoided = self.advice().avoided;
+        let avoided = avoided.filter(|(_, since)| now.saturating_duration_since(*since) < AVOID);
+        avoided.map_or(Rank::Trusted, |(rank, _)| rank)
     }
 
     /// Records that a call timed out. The next call first checks that the member answers.
@@ -89,6 +144,7 @@ impl Picker {
                 reach,
                 has_answered: AtomicBool::new(false),
                 unreachable_since: Mutex::new(None),
+                advice: Mutex::default(),
             });
         }
         Ok(Self { slots, next: AtomicUsize::new(0) })
@@ -104,7 +160,27 @@ impl Picker {
         &self.slots[index]
     }
 
-    /// Chooses an endpoint that is not in `tried`: the next one in turn that is not skipped, else the next one in turn.
+    /// Records the advice of an endpoint.
+    pub(crate) fn advise(&self, from: &Slot, answer: &GossipAvoidResponse) {
+        for slot in &self.slots {
+            let member = slot.advice().member;
+            if member.is_some_and(|member| answer.avoid.contains(&member)) {
+                slot.suspect();
+            }
+        }
+        let now = Instant::now();
+        let avoided = answer.avoid.contains(&answer.member).then_some((Rank::CutOff, now));
+        *from.advice() = Advice { member: Some(answer.member), asked: Some(now), avoided };
+    }
+
+    /// Whether an endpoint that is not in `tried` should be asked before this one, because this one is cut off.
+    pub(crate) fn has_better(&self, than: &Slot, tried: &[usize]) -> bool {
+        let now = Instant::now();
+        let mut left = self.slots.iter().enumerate().filter(|(index, _)| !tried.contains(index));
+        than.rank(now) == Rank::CutOff && left.any(|(_, slot)| slot.rank(now) == Rank::Trusted)
+    }
+
+    /// Chooses an endpoint that is not in `tried`: the next one in turn among those with the best rank.
     /// `None` when all were tried.
     pub(crate) fn pick(&self, tried: &[usize]) -> Option<(usize, &Slot)> {
         let now = Instant::now();
@@ -113,8 +189,9 @@ impl Picker {
             let indices = (0..self.slots.len()).map(|step| start.wrapping_add(step));
             indices.map(|index| index % self.slots.len()).filter(|index| !tried.contains(index))
         };
-        let reachable = in_turn().find(|index| !self.slots[*index].is_passed_over(now));
-        let index = reachable.or_else(|| in_turn().next())?;
+        let rank = |index: &usize| self.slots[*index].rank(now);
+        let trusted = in_turn().find(|index| rank(index) == Rank::Trusted);
+        let index = trusted.or_else(|| in_turn().min_by_key(rank))?;
         Some((index, &self.slots[index]))
     }
 }

@@ -16,6 +16,7 @@
 //! durable. A failure removes the unfinished directory. After a power failure it stays under its temporary
 //! name, which no member opens.
 
+mod eventual;
 mod keyspaces;
 
 use crate::backup::{BackupError, BackupFile, CHECKSUM, CLUSTER_MAGIC, ClusterFile, Progress};
@@ -29,10 +30,12 @@ use quorate_node::learning::MemberList;
 use quorate_raft::{LogId, Membership, SnapshotMeta, Write};
 use quorate_storage::engine::{Generations, LsmEngine, Options as EngineOptions};
 use quorate_storage::{
-    DataDir, DurableState, Log, LogOptions, Meta, RealDisk, files, random_incarnation,
+    DataDir, DurableState, Log, LogOptions, Meta, RealDisk, Record, files, random_incarnation,
     restore_groups, to_record,
 };
-use quorate_store::{Applier, Importer, Installer, Keyspace, Options as StoreOptions};
+use quorate_store::{
+    Applier, Importer, Installer, Keyspace, KeyspaceKind, Options as StoreOptions,
+};
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Read};
@@ -134,6 +137,8 @@ pub struct RestoredCluster {
     pub keyspaces: Vec<RestoredKeyspace>,
     /// The names of the old cluster's keyspaces that the new one does not have.
     pub left_out: Vec<String>,
+    /// A sentence for each setting that was lowered, because the new cluster has too few members.
+    pub lowered: Vec<String>,
 }
 
 /// A restored keyspace besides the default one.
@@ -143,7 +148,7 @@ pub struct RestoredKeyspace {
     pub name: String,
     /// The names of the members that keep it.
     pub members: Vec<String>,
-    /// Its newest revision and the number of its keys, if the restored member keeps it.
+    /// Its newest revision and the number of its keys, if the restored member keeps it. An eventual keyspace has the revision 0.
     pub content: Option<(i64, u64)>,
 }
 
@@ -192,16 +197,21 @@ pub fn restore_keyspaces(
     let (view, left_out) = fill_default(&directory, &mut plan, new, &mut writing)?;
     let everybody = Membership::of(new.members.iter().map(|member| member.id));
     let mut groups = BTreeMap::from([(0, (view.applied(), everybody))]);
-    let mut keyspaces = Vec::new();
+    let (mut keyspaces, mut journals) = (Vec::new(), Vec::new());
     for (keyspace, file) in &mut plan.others {
         let is_mine = keyspace.members.contains(&me.id.0);
-        let content = if is_mine {
-            let membership = Membership::of(keyspace.members.iter().copied().map(NodeId));
-            let view = fill(&directory, keyspace, file, &membership, new, &mut writing)?;
-            groups.insert(keyspace.id, (view.applied(), membership));
-            Some((view.revision(), view.keys()))
-        } else {
-            None
+        let content = match keyspace.kind {
+            KeyspaceKind::Strong if is_mine => {
+                let membership = Membership::of(keyspace.members.iter().copied().map(NodeId));
+                let view = fill(&directory, keyspace, file, &membership, new, &mut writing)?;
+                groups.insert(keyspace.id, (view.applied(), membership));
+                Some((view.revision(), view.keys()))
+            }
+            KeyspaceKind::Eventual if is_mine => {
+                journals.push(eventual::journal(keyspace.id));
+                Some((0, eventual::fill(&directory, keyspace.id, file, &mut writing)?))
+            }
+            KeyspaceKind::Strong | KeyspaceKind::Eventual => None,
         };
         let members = new.members.iter().filter(|member| keyspace.members.contains(&member.id.0));
         let members = members.map(|member| member.name.clone()).collect();
@@ -218,13 +228,13 @@ pub fn restore_keyspaces(
         created_by: RELEASE.to_owned(),
         incarnation: random_incarnation().map_err(say)?,
     };
-    begin_log(&directory, label.incarnation, groups)?;
+    begin_log(&directory, label.incarnation, groups, &journals)?;
     directory.store_meta(&label).map_err(say)?;
     let member = describe(&label, &view);
     // The directory must be closed before it is renamed.
     drop((view, directory));
     draft.name(&new.data_dir)?;
-    Ok(RestoredCluster { member, keyspaces, left_out })
+    Ok(RestoredCluster { member, keyspaces, left_out, lowered: plan.lowered })
 }
 
 fn describe(label: &Meta, view: &View) -> RestoredMember {
@@ -339,11 +349,12 @@ fn settle(mut applier: Applier<LsmEngine>) -> Result<View, String> {
 }
 
 /// Creates a log in which each group begins where its state ends, and reads it back as the next start will. `groups` has the
-/// index and the term of the last applied entry of each state, and the members of the group.
+/// index and the term of the last applied entry of each state, and the members of the group. `journals` begin the eventual keyspaces.
 fn begin_log(
     directory: &DataDir,
     incarnation: u64,
     groups: BTreeMap<u64, ((u64, u64), Membership)>,
+    journals: &[Record],
 ) -> Result<(), String> {
     let disk = || directory.log_disk().map_err(say);
     let (mut log, _) = Log::open(disk()?, LogOptions::new(incarnation)).map_err(say)?;
@@ -356,6 +367,7 @@ fn begin_log(
             log.append(&writes.map(|write| to_record(*group, write))).map_err(say)?;
         }
     }
+    log.append(journals).map_err(say)?;
     log.sync().map_err(say)?;
     drop(log);
     let again = LogOptions { must_exist: true, ..LogOptions::new(incarnation) };

@@ -6,6 +6,7 @@ use crate::catalogue::CatalogueThread;
 use crate::clock::Clock;
 use crate::core::{Core, LinkContext, Shared};
 use crate::fatal::Fatal;
+use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
 use crate::identify::{Contents, Identified, identify};
 use crate::inbox::Inbox;
@@ -32,7 +33,7 @@ use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// An opened and checked data directory.
 struct Opened<D: Disk> {
@@ -245,12 +246,11 @@ fn run<D: Disk>(
         opened;
     let directory = Arc::new(directory);
     let mut dice = Dice::new(random_incarnation().map_err(|error| error.to_string())?);
-    let fatal = Fatal::new();
-    let stats = Arc::new(Stats::default());
-    let inbox = Arc::new(Inbox::default());
+    let (fatal, stats, inbox) = (Fatal::new(), Arc::<Stats>::default(), Arc::<Inbox>::default());
     let (log_queue, bulk_queue) = (Arc::new(LogQueue::default()), Arc::new(BulkQueue::default()));
     let apply_queues = [Arc::new(ApplyQueue::default()), Arc::new(ApplyQueue::default())];
     let services = Arc::new(Services {
+        gossip: SharedGossip::new(identity.id, dice.fork(3)),
         stats: stats.clone(),
         catalogue: Arc::default(),
         eventual: Arc::default(),
@@ -279,6 +279,7 @@ fn run<D: Disk>(
         listeners,
         flag_peers,
         responder: responder.clone(),
+        services: services.clone(),
         shared: Shared {
             clock: Clock::start(),
             inbox: inbox.clone(),
@@ -396,6 +397,7 @@ struct CorePlan {
     /// For a joining member, the members that its flags name.
     flag_peers: Vec<Peer>,
     responder: Responder,
+    services: Arc<Services>,
     shared: Shared,
 }
 
@@ -433,10 +435,12 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         listeners,
         flag_peers,
         responder,
+        services,
         shared,
     } = plan;
     let table = shared.catalogue.view.load().members().clone();
     let peer_set = Rc::new(PeerSet::new(identity.id, &members, routes, table));
+    let (gossip, gossiped) = mpsc::channel(gossip::QUEUE);
     let acceptor = Rc::new(Acceptor {
         identity: identity.clone(),
         peer_set: peer_set.clone(),
@@ -444,6 +448,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         inbox: shared.inbox.clone(),
         groups: shared.groups.clone(),
         eventual: shared.eventual.clone(),
+        gossip,
         stats: shared.stats.clone(),
         responder,
         is_admitted: Cell::new(known.joined()),
@@ -480,6 +485,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
     };
     let node = Node::new(groups.into_iter().map(strong).collect());
     if admitted.send(Ok(())).is_ok() {
+        tokio::task::spawn_local(gossip::run(services, acceptor, gossiped));
         let link_context = LinkContext { identity, known };
         Core::new(node, shared, peer_set, link_context).run().await;
     }

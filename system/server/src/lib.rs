@@ -20,6 +20,7 @@
 
 mod access;
 pub mod audit;
+mod backup;
 mod config;
 pub mod convert;
 mod data;

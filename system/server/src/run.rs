@@ -1,6 +1,7 @@
 //! Runs a member as a process: opens its sockets, starts its host and services, and stops them.
 
 use crate::audit::Audit;
+use crate::backup::BackupService;
 use crate::config::Config;
 use crate::etcd::auth::AuthService;
 use crate::etcd::cluster::ClusterService;
@@ -13,6 +14,7 @@ use crate::keyspace::admin::KeyspaceService;
 use crate::keyspace::forward::Members;
 use crate::keyspace::placement;
 use crate::keyspace::places::PlacementService;
+use crate::member::gossip::GossipService;
 use crate::metrics::Metrics;
 use crate::router::Router;
 use crate::serve_error::ServeError;
@@ -26,6 +28,8 @@ use quorate_store::{Action, AutoCompactor, MemberPlaceChange, Retention};
 use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
+use quorate_wire::native::v1::backup_server::BackupServer;
+use quorate_wire::native::v1::gossip_server::GossipServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
 use std::collections::BTreeMap;
@@ -318,6 +322,8 @@ fn router(
     let members = Arc::new(Members::new(tls_settings::forwarding(&config.edge)));
     let keyspace = KeyspaceServer::new(KeyspaceService::new(service.clone(), members.clone()));
     let placement = PlacementServer::new(PlacementService(service.clone()));
+    let gossip = GossipServer::new(GossipService(service.clone()));
+    let backup = BackupServer::new(BackupService(service.clone()));
     let health = HealthServer::new(HealthService::from_health_reporter(health.clone()));
     let reflect = || {
         tonic_reflection::server::Builder::configure()
@@ -333,6 +339,8 @@ fn router(
         .add_service(auth.max_decoding_message_size(limit))
         .add_service(keyspace.max_decoding_message_size(limit))
         .add_service(placement.max_decoding_message_size(limit))
+        .add_service(gossip.max_decoding_message_size(limit))
+        .add_service(backup.max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);

@@ -28,6 +28,8 @@ pub enum Purpose {
     Compare,
     /// Replicas of eventual keyspaces.
     Eventual,
+    /// Failure detection, see [`crate::gossip`].
+    Gossip,
 }
 
 /// The first frame of a connection.
@@ -84,6 +86,7 @@ pub fn put_hello(out: &mut BytesMut, hello: &Hello) {
         Purpose::Learn => 3,
         Purpose::Compare => 4,
         Purpose::Eventual => 5,
+        Purpose::Gossip => 6,
     });
     put_bytes(out, hello.name.as_bytes());
     put_texts(out, &hello.client_urls);
@@ -126,6 +129,7 @@ pub fn get_hello(mut input: Bytes) -> Read<Hello> {
         3 => Purpose::Learn,
         4 => Purpose::Compare,
         5 => Purpose::Eventual,
+        6 => Purpose::Gossip,
         _ => return Err(Malformed { what: "purpose" }),
     };
     hello.name = get_text(&mut input, "member name")?;

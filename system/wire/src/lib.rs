@@ -26,6 +26,7 @@ pub mod etcd_file;
 pub mod failure;
 pub mod fence;
 pub mod flow;
+pub mod gossip;
 pub mod hello;
 mod keyspace;
 mod member;

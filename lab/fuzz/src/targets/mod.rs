@@ -4,6 +4,7 @@ mod eventual;
 mod files;
 mod flags;
 mod gateway;
+mod gossip;
 mod histories;
 mod model;
 mod network;
@@ -19,6 +20,7 @@ pub const TARGETS: &[Target] = &[
     network::PEER_FRAMES,
     network::PEER_MESSAGE,
     network::HELLO,
+    gossip::GOSSIP_MESSAGE,
     network::COMMAND,
     network::CLIENT_REQUEST,
     redis::REDIS_REQUESTS,

@@ -174,6 +174,19 @@ impl Global {
         Ok(described.unwrap_or_else(|| vec![DEFAULT_ENDPOINT.to_owned()]))
     }
 
+    /// These flags with the endpoints of the local cluster in `data_dir`, unless `--endpoints` names others.
+    ///
+    /// # Errors
+    /// The directory has no readable description of a cluster.
+    pub fn of_local_cluster(mut self, data_dir: &Path) -> Result<Global, Failure> {
+        if !self.endpoints_given() {
+            let path = data_dir.join("cluster.json");
+            let missing = || unreadable(&path, "there is no local cluster");
+            self.endpoints = endpoints_of_file(&path)?.ok_or_else(missing)?;
+        }
+        Ok(self)
+    }
+
     pub fn endpoints_given(&self) -> bool {
         !self.endpoints.is_empty()
     }

@@ -44,6 +44,7 @@ mod quote;
 mod ring;
 mod role;
 mod snapshot;
+pub mod suspicion;
 mod txn;
 mod units;
 mod user;
@@ -151,12 +152,17 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
+    block_on(dispatch(arguments.command, &arguments.global, is_etcdctl))
+}
+
+/// Runs a command to its end, and reports its failure.
+fn block_on(command: impl Future<Output = Result<(), Failure>>) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => return Failure::new(ERROR, format!("cannot start: {error}")).report(),
     };
-    let result = runtime.block_on(dispatch(arguments.command, &arguments.global, is_etcdctl));
+    let result = runtime.block_on(command);
     // A thread that still reads standard input must not keep the process alive.
     runtime.shutdown_background();
     match result {

@@ -30,6 +30,8 @@ const QUIET_SYNC: Duration = Duration::from_secs(10);
 
 /// What all groups of a member use when they apply entries.
 pub struct Services {
+    /// Which members do not answer.
+    pub gossip: crate::gossip::SharedGossip,
     /// The counters of this member.
     pub stats: Arc<Stats>,
     /// Wakes the thread that follows the catalogue.

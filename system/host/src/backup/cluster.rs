@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! "quorate-backup 2\n"            17 bytes
-//! backups of the keyspaces, one after the other, each a whole file of version 1
+//! backups of the keyspaces, one after the other, each a whole file of version 1 (strong) or 3 (eventual)
 //! contents: the number of keyspaces u32, then for each of them
 //!         the bytes of its backup u64, the bytes of its description u32, and the description,
 //!         which is a message quorate.v1.KeyspaceInfo
@@ -171,7 +171,7 @@ pub fn describe(keyspace: &Keyspace) -> KeyspaceInfo {
 /// One sentence for the operator: this build cannot restore keyspaces of this kind.
 pub(crate) fn described(info: &KeyspaceInfo) -> Result<Keyspace, String> {
     let kind = pb::KeyspaceKind::try_from(info.kind).ok().map(KeyspaceKind::from);
-    let Some(kind @ KeyspaceKind::Strong) = kind else {
+    let Some(kind) = kind else {
         return Err(format!(
             "keyspace {:?} is of kind {}, which this build cannot restore: use the build that saved it",
             info.name, info.kind

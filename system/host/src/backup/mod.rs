@@ -12,13 +12,15 @@
 //! Quorate as well. The content is in Quorate's own format: etcd cannot read it.
 //!
 //! [`write()`] makes a backup from a view; [`BackupFile`] checks and reads it. [`ClusterWriter`] puts the backups of
-//! several keyspaces into one file, which [`ClusterFile`] reads.
+//! several keyspaces into one file, which [`ClusterFile`] reads. [`EventualWriter`] makes the backup of an eventual keyspace.
 
 mod cluster;
+mod eventual;
 mod read;
 
 pub(crate) use cluster::described;
 pub use cluster::{ClusterFile, ClusterWriter, SavedKeyspace, describe};
+pub use eventual::EventualWriter;
 pub(crate) use read::hexadecimal;
 pub use read::{BackupError, BackupFile, Progress};
 

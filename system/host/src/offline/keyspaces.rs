@@ -8,7 +8,7 @@ use super::Source;
 use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described};
 use crate::options::MemberInfo;
 use quorate_node::placement::Placement;
-use quorate_store::{DEFAULT_KEYSPACE, Keyspace, MemberPlace, checksum};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, MemberPlace, checksum};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::path::Path;
 
@@ -25,11 +25,14 @@ pub enum Selection {
 }
 
 /// The decision.
+#[derive(Default)]
 pub(super) struct Plan {
     /// The content of the default keyspace; `None` for an empty one.
     pub default: Option<Source>,
     /// The other keyspaces with their content.
     pub others: Vec<(Keyspace, BackupFile)>,
+    /// A sentence for each setting that the new cluster is too small for.
+    pub lowered: Vec<String>,
 }
 
 impl Plan {
@@ -58,7 +61,7 @@ impl Plan {
                         path.display()
                     ));
                 }
-                return Ok(Plan { default: Some(source), others: Vec::new() });
+                return Ok(Plan { default: Some(source), ..Plan::default() });
             }
         };
         Plan::of_cluster(path, file, selection, members)
@@ -88,16 +91,38 @@ impl Plan {
         let is_wanted = |saved: &&SavedKeyspace| {
             *selection == Selection::All || wanted.contains(&saved.info.name)
         };
-        let mut plan = Plan { default: None, others: Vec::new() };
+        let mut plan = Plan::default();
         for saved in saved.iter().filter(is_wanted) {
             let backup = file.backup(saved).map_err(say)?;
             if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
+                if described(&saved.info)?.kind != KeyspaceKind::Strong {
+                    return Err(format!(
+                        "keyspace {:?} is eventual, and the default keyspace is strong: restore it without --as-default",
+                        saved.info.name
+                    ));
+                }
                 plan.default = Some(Source::Backup(backup));
             } else {
-                plan.others.push((placed(&saved.info, members)?, backup));
+                let mut keyspace = placed(&saved.info, members)?;
+                plan.lower_quorums(&mut keyspace);
+                plan.others.push((keyspace, backup));
             }
         }
         Ok(plan)
+    }
+
+    /// Lowers the quorums of an eventual keyspace to the number of its members. No request could reach a larger quorum.
+    fn lower_quorums(&mut self, keyspace: &mut Keyspace) {
+        let Keyspace { name, members, settings, .. } = keyspace;
+        let most = members.len() as u32;
+        for (setting, quorum) in [("write", &mut settings.write), ("read", &mut settings.read)] {
+            if *quorum > most {
+                self.lowered.push(format!(
+                    "Keyspace {name}: {setting} is lowered from {quorum} to {most}, the number of its members"
+                ));
+                *quorum = most;
+            }
+        }
     }
 
     /// A number that differs for other content. `fingerprint` is that of the new cluster's default keyspace, with the

@@ -18,7 +18,7 @@ use quorate_raft as raft;
 use quorate_tls::PeerCertificate;
 use quorate_wire::binary::Malformed;
 use quorate_wire::hello::{Answer, Hello, Purpose, get_hello, put_answer};
-use quorate_wire::peer::{PROTOCOL, get_frame, get_tagged, put_framed};
+use quorate_wire::peer::{FRAME_HEADER, PROTOCOL, get_frame, get_tagged, put_framed};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
@@ -26,7 +26,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, warn};
 
 /// The error text for a member that was removed from the cluster.
@@ -64,6 +64,8 @@ pub struct Acceptor {
     pub groups: Arc<Groups>,
     /// The eventual keyspaces of this member.
     pub eventual: Arc<eventual::Groups>,
+    /// The queue of the task that gossips.
+    pub gossip: mpsc::Sender<(NodeId, quorate_swim::Message)>,
     /// The counters of received bytes.
     pub stats: Arc<Stats>,
     /// Answers comparison questions about this member's state.
@@ -150,6 +152,7 @@ impl Acceptor {
                 Purpose::Compare => compare::answer(&self.responder, stream, buffer).await,
                 Purpose::Bulk => self.receive_messages(hello.from, stream, buffer).await,
                 Purpose::Eventual => self.receive_eventual(hello.from, stream, buffer).await,
+                Purpose::Gossip => self.receive_gossip(hello.from, stream, buffer).await,
                 Purpose::Messages => {
                     self.peer_connected(&hello);
                     let ended = self.receive_messages(hello.from, stream, buffer).await;
@@ -326,6 +329,23 @@ impl Acceptor {
                 group.request(Request::Raft(raft::Request::Unreachable { peer }));
             }
         }
+    }
+
+    /// Passes a peer's gossip to its task until the connection ends. The messages are small, so the buffer of the greeting is enough.
+    async fn receive_gossip(
+        &self,
+        from: NodeId,
+        mut stream: PeerStream,
+        mut buffer: BytesMut,
+    ) -> io::Result<()> {
+        let stats = self.stats.peer(from);
+        while !self.peer_set.is_out(from) {
+            let body = read_frame(&mut stream, &mut buffer).await?;
+            stats.received_bytes.add((FRAME_HEADER + body.len()) as u64);
+            let message = quorate_wire::gossip::get_message(body).map_err(malformed)?;
+            self.gossip.send((from, message)).await.map_err(io::Error::other)?;
+        }
+        Ok(())
     }
 
     /// Passes a peer's messages to the eventual keyspaces until the connection ends.

@@ -32,6 +32,9 @@ pub const LEVEL: u32 = 7;
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
 pub const COMPARES_KEYSPACES: u32 = 5;
 
+/// The level of builds that take part in gossip.
+pub const GOSSIPS: u32 = 7;
+
 /// The level of builds that tell no level.
 const OLDEST: u32 = 1;
 

@@ -1,4 +1,4 @@
-//! Connections to the other members. Each direction has one connection for messages and one for snapshot chunks.
+//! Connections to the other members. Each direction has one connection for messages, one for snapshot chunks and one for gossip.
 //!
 //! Everything here runs on the core's thread: a message gets from the socket to consensus and back without waking
 //! another thread.
@@ -17,7 +17,7 @@ pub use admit::admit;
 pub use compare::{Responder, ask};
 pub use discover::{JoiningMember, discover, members_in_flags};
 pub use known_peers::{KnownPeer, KnownPeers};
-pub use levels::{COMPARES_KEYSPACES, LEVEL, needed};
+pub use levels::{COMPARES_KEYSPACES, GOSSIPS, LEVEL, needed};
 pub use link::Link;
 pub use stream::{PeerStream, PeerTls};
 

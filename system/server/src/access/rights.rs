@@ -68,7 +68,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::ClusterMemberAdd => Needs::Root,
         Rpc::ClusterMemberRemove => Needs::Root,
         Rpc::ClusterMemberUpdate => Needs::Root,
-        Rpc::ClusterMemberList => Needs::User,
+        Rpc::ClusterMemberList | Rpc::GossipSuspicion => Needs::User,
         Rpc::ClusterMemberPromote => Needs::Root,
         // Any user may read alarms. Setting them needs the role root, which the service checks.
         Rpc::MaintenanceAlarm => Needs::User,
@@ -76,12 +76,12 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::MaintenanceDefragment => Needs::Root,
         Rpc::MaintenanceHash => Needs::Root,
         Rpc::MaintenanceHashKV => Needs::Root,
-        Rpc::MaintenanceSnapshot => Needs::Root,
+        Rpc::MaintenanceSnapshot | Rpc::BackupSave => Needs::Root,
         Rpc::MaintenanceMoveLeader => Needs::Root,
         Rpc::MaintenanceDowngrade => Needs::Root,
         Rpc::AuthAuthEnable => Needs::RootInLog,
         Rpc::AuthAuthDisable => Needs::RootInLog,
-        Rpc::AuthAuthStatus => Needs::Anybody,
+        Rpc::AuthAuthStatus | Rpc::GossipAvoid => Needs::Anybody,
         Rpc::AuthAuthenticate => Needs::Nothing,
         Rpc::AuthUserAdd => Needs::RootInLog,
         // A user may read its own record and its own roles.

@@ -36,10 +36,12 @@ use tonic::Status;
 use usage::{Limit, Usage};
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
-const OF_THE_CLUSTER: [&str; 5] = [
+const OF_THE_CLUSTER: [&str; 7] = [
     "/etcdserverpb.Auth/",
     "/etcdserverpb.Cluster/",
     "/etcdserverpb.Maintenance/Downgrade",
+    "/quorate.v1.Backup/",
+    "/quorate.v1.Gossip/",
     "/quorate.v1.Keyspace/",
     "/quorate.v1.Placement/",
 ];

@@ -3,6 +3,7 @@
 
 pub mod corruption;
 pub mod downgrade;
+pub mod gossip;
 pub mod health;
 pub mod leadership;
 pub mod learner;

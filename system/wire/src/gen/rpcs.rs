@@ -137,11 +137,17 @@ pub enum Rpc {
     PlacementSet,
     /// `/quorate.v1.Placement/List`
     PlacementList,
+    /// `/quorate.v1.Gossip/Suspicion`
+    GossipSuspicion,
+    /// `/quorate.v1.Gossip/Avoid`
+    GossipAvoid,
+    /// `/quorate.v1.Backup/Save`
+    BackupSave,
 }
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 68] = [
+    pub const ALL: [Rpc; 71] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -210,6 +216,9 @@ impl Rpc {
         Rpc::KeyspaceSync,
         Rpc::PlacementSet,
         Rpc::PlacementList,
+        Rpc::GossipSuspicion,
+        Rpc::GossipAvoid,
+        Rpc::BackupSave,
     ];
 
     /// The call under a path.
@@ -283,6 +292,9 @@ impl Rpc {
             "/quorate.v1.Keyspace/Sync" => Some(Rpc::KeyspaceSync),
             "/quorate.v1.Placement/Set" => Some(Rpc::PlacementSet),
             "/quorate.v1.Placement/List" => Some(Rpc::PlacementList),
+            "/quorate.v1.Gossip/Suspicion" => Some(Rpc::GossipSuspicion),
+            "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
+            "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             _ => None,
         }
     }
@@ -358,6 +370,9 @@ impl Rpc {
             Rpc::KeyspaceSync => "/quorate.v1.Keyspace/Sync",
             Rpc::PlacementSet => "/quorate.v1.Placement/Set",
             Rpc::PlacementList => "/quorate.v1.Placement/List",
+            Rpc::GossipSuspicion => "/quorate.v1.Gossip/Suspicion",
+            Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
+            Rpc::BackupSave => "/quorate.v1.Backup/Save",
         }
     }
 }

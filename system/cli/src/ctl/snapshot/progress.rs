@@ -20,7 +20,7 @@ impl Progress {
         Self { is_terminal: std::io::stderr().is_terminal(), next: Instant::now(), is_shown: false }
     }
 
-    /// Shows `done` bytes of `all`, unless the last update was too recent.
+    /// Shows `done` bytes of `all`, unless the last update was too recent. `all` is not above `done` if it is unknown.
     pub fn show(&mut self, what: &str, done: u64, all: u64) {
         let now = Instant::now();
         if !self.is_terminal || now < self.next {
@@ -28,7 +28,11 @@ impl Progress {
         }
         self.next = now + PAUSE;
         self.is_shown = true;
-        let percent = done.saturating_mul(100).checked_div(all).unwrap_or(100);
+        if all <= done {
+            eprint!("\r\x1b[K{what} {}", format_size(done));
+            return;
+        }
+        let percent = done.saturating_mul(100) / all;
         eprint!("\r\x1b[K{what} {} of {} ({percent}%)", format_size(done), format_size(all));
     }
 }

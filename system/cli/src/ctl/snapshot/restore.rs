@@ -29,7 +29,7 @@ FILE is a snapshot of Quorate or of etcd 3.4 to 3.7 (`etcdctl snapshot save`): k
 compaction, leases, users and roles come along, and whether access control is on.
 
 A snapshot of several keyspaces restores all of them with their settings, or those that --keyspace names. Users and roles
-belong to the default one. A snapshot of one keyspace becomes the default keyspace of the new cluster.
+belong to the default one. A snapshot of one strong keyspace becomes the default keyspace of the new cluster.
 
 Examples:
   quorate snapshot restore backup.db --data-dir new-data
@@ -142,12 +142,14 @@ fn tell(output: &mut Output, new: &NewMember, selection: &Selection, made: &Rest
     for keyspace in &made.keyspaces {
         let (name, members) = (&keyspace.name, keyspace.members.join(", "));
         output.line(match keyspace.content {
+            Some((0, keys)) => format!("Keyspace {name}: {keys} keys, eventual, on {members}"),
             Some((revision, keys)) => {
                 format!("Keyspace {name}: {keys} keys at revision {revision}, on {members}")
             }
             None => format!("Keyspace {name}: on {members}, not on this member"),
         });
     }
+    made.lowered.iter().for_each(|line| output.line(line));
     if *selection != Selection::All && !member.auth_enabled {
         output.line("Users and roles are not restored: access control is off");
     }

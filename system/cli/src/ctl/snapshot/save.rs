@@ -3,8 +3,8 @@
 //! The copy is written to `FILE.part`, checked against the SHA-256 at the end of each stream, synced, and only then
 //! renamed. A file with the final name is therefore complete, even after a power failure.
 //!
-//! The backup of one keyspace is a file of the format that a member streams, which etcdctl saves as well. The backups of
-//! several keyspaces are together in one file (`quorate_host::backup`).
+//! The backup of one strong keyspace is a file of the format that a member streams, which etcdctl saves as well. The backups of
+//! several keyspaces are together in one file (`quorate_host::backup`). An eventual keyspace always needs such a file, for its settings.
 //!
 //! With `--data-dir` the command reads the directory of a stopped member instead, for a cluster that has lost its
 //! quorum.
@@ -15,10 +15,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
-use quorate_client::Client;
 use quorate_client::native::{
-    KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, KeyspaceListResponse,
+    BackupSaveRequest, KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, KeyspaceListResponse,
 };
+use quorate_client::{Client, Error};
 use quorate_host::rescue::{RescuedKeyspace, Survivor};
 use quorate_store::DEFAULT_KEYSPACE;
 use tonic::Code;
@@ -33,10 +33,10 @@ use crate::ctl::output::Output;
 /// Arguments of `snapshot save`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Saves all keyspaces, or those that --keyspace names. Each is saved as it is at one revision; the
-keyspaces follow one after the other, not at the same moment. Users and roles are saved with the default keyspace. While
-authentication is on, the user needs the role root. Eventual keyspaces are left out. A keyspace without a quorum cannot
-be saved: --without saves the others.
+    after_help = "Saves all keyspaces, or those that --keyspace names. A strong keyspace is saved as it is at one revision, an
+eventual one with every write that was acknowledged before. The keyspaces follow one after the other, not at the same
+moment. Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
+A keyspace without a quorum cannot be saved: --without saves the others. --data-dir saves strong keyspaces only.
 
 Examples:
   quorate snapshot save backup.db
@@ -64,7 +64,7 @@ pub struct Arguments {
 /// The keyspaces that the operator wants to save.
 #[derive(Debug, Clone)]
 struct Wanted {
-    /// Those in --keyspace; empty for all strong ones.
+    /// Those in --keyspace; empty for all.
     named: Vec<String>,
     /// Those in --without.
     without: Vec<String>,
@@ -78,7 +78,7 @@ impl Wanted {
         }
     }
 
-    /// The line about keyspaces that are missing for this reason. Who named keyspaces does not expect others.
+    /// The line about keyspaces that are missing for this reason. An operator who named keyspaces does not expect others.
     fn misses<'a>(&self, why: &str, names: impl Iterator<Item = &'a String>) -> Option<String> {
         let is_expected = |name: &&String| self.named.is_empty() && self.has(name);
         let names: Vec<&str> = names.filter(is_expected).map(String::as_str).collect();
@@ -181,7 +181,9 @@ fn read_stopped(
     }
     partial.finish(path)?;
     lines.extend(wanted.misses("other members keep them", survivor.elsewhere.iter()));
-    lines.extend(wanted.misses("they are eventual", survivor.eventual.iter()));
+    lines.extend(
+        wanted.misses("they are eventual and need running members", survivor.eventual.iter()),
+    );
     lines.extend(wanted.leaves_out());
     Ok(lines)
 }
@@ -250,44 +252,46 @@ async fn save_from(
     let names = &wanted.named;
     let list = list(client).await?;
     let chosen = choose(&list.keyspaces, wanted)?;
-    let mut partial = Partial::create(path, chosen.len() > 1).map_err(failed)?;
+    let has_list = chosen.len() > 1 || chosen.iter().any(|keyspace| is_eventual(keyspace));
+    let mut partial = Partial::create(path, has_list).map_err(failed)?;
     let mut version = String::new();
-    let mut deleted = Vec::new();
+    let (mut deleted, mut too_old) = (Vec::new(), Vec::new());
     let can_do_without = names.is_empty() && chosen.len() > 1;
     let cannot = |keyspace: &KeyspaceInfo, why: &str| {
         let name = &keyspace.name;
         let way_out = if can_do_without { wanted.way_out(name) } else { String::new() };
         failed(format!("cannot save keyspace {name:?}: {why}{way_out}"))
     };
-    for keyspace in chosen {
-        let of_keyspace = keeper(client, &list, keyspace).await;
-        let of_keyspace = of_keyspace.map_err(|error| cannot(keyspace, &describe(&error)))?;
-        let mut stream = match of_keyspace.snapshot().await {
-            Ok(stream) => stream,
-            // Nobody asked for this keyspace by its name, and it was deleted after it was listed.
-            Err(error)
-                if error.code() == Some(Code::NotFound)
-                    && names.is_empty()
-                    && !self::list(client)
-                        .await?
-                        .keyspaces
-                        .iter()
-                        .any(|now| now.id == keyspace.id) =>
-            {
-                deleted.push(keyspace.name.as_str());
-                continue;
+    for keyspace in chosen.iter().copied() {
+        let copied = match is_eventual(keyspace) {
+            true => copy_eventual(client, keyspace, &mut partial).await,
+            false => {
+                copy_strong(client, &list, keyspace, &mut partial).await.map(|told| version = told)
             }
-            Err(error) => return Err(cannot(keyspace, &describe(&error))),
         };
-        while let Some(piece) = stream
-            .message()
-            .await
-            .map_err(|status| failed(format!("the snapshot stream broke: {}", status.message())))?
-        {
-            partial.append(&piece.blob, piece.remaining_bytes).map_err(failed)?;
-            version = piece.version;
+        let refusal = match copied {
+            Ok(()) => continue,
+            Err(NotCopied::Refused(error)) => error,
+            Err(NotCopied::Broken(status)) => {
+                return Err(cannot(
+                    keyspace,
+                    &format!("the snapshot stream broke: {}", status.message()),
+                ));
+            }
+            Err(NotCopied::File(why)) => return Err(failed(why)),
+        };
+        // A keyspace may be left out if nobody asked for it by its name, and another one remains.
+        let is_optional = names.is_empty() && deleted.len() + too_old.len() + 1 < chosen.len();
+        match refusal.code() {
+            Some(Code::NotFound) if is_optional && is_deleted(client, keyspace).await? => {
+                deleted.push(&keyspace.name)
+            }
+            Some(Code::Unimplemented) if is_eventual(keyspace) => match is_optional {
+                true => too_old.push(&keyspace.name),
+                false => return Err(cannot(keyspace, TOO_OLD)),
+            },
+            _ => return Err(cannot(keyspace, &describe(&refusal))),
         }
-        partial.end_keyspace(keyspace).map_err(failed)?;
     }
     partial.finish(path).map_err(failed)?;
     output.line(format!("Snapshot saved at {}", path.display()));
@@ -298,16 +302,59 @@ async fn save_from(
     if !version.is_empty() {
         output.line(format!("Server version {version}"));
     }
-    if !deleted.is_empty() {
-        output.line(format!(
-            "Not in the snapshot, because they were deleted: {}",
-            deleted.join(", ")
-        ));
-    }
-    let eventual = list.keyspaces.iter().filter(|keyspace| is_eventual(keyspace));
-    let eventual = wanted.misses("they are eventual", eventual.map(|keyspace| &keyspace.name));
-    eventual.into_iter().chain(wanted.leaves_out()).for_each(|line| output.line(line));
+    let deleted = wanted.misses("they were deleted", deleted.into_iter());
+    let too_old = wanted.misses(TOO_OLD, too_old.into_iter());
+    [deleted, too_old, wanted.leaves_out()].iter().flatten().for_each(|line| output.line(line));
     Ok(())
+}
+
+/// Why a cluster does not save its eventual keyspaces.
+const TOO_OLD: &str = "eventual keyspaces are saved only when all members have level 7";
+
+/// Why a keyspace is not in the file.
+enum NotCopied {
+    /// The stream did not begin, so the file is unchanged.
+    Refused(Error),
+    /// The stream ended with an error.
+    Broken(tonic::Status),
+    /// The file cannot be written, or the checksum does not match.
+    File(String),
+}
+
+/// Adds a strong keyspace to the file. Returns the version of the server.
+async fn copy_strong(
+    client: &Client,
+    list: &KeyspaceListResponse,
+    keyspace: &KeyspaceInfo,
+    partial: &mut Partial,
+) -> Result<String, NotCopied> {
+    let client = keeper(client, list, keyspace).await.map_err(NotCopied::Refused)?;
+    let mut stream = client.snapshot().await.map_err(NotCopied::Refused)?;
+    let mut version = String::new();
+    while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
+        partial.append(&piece.blob, piece.remaining_bytes).map_err(NotCopied::File)?;
+        version = piece.version;
+    }
+    partial.end_keyspace(keyspace).map_err(NotCopied::File)?;
+    Ok(version)
+}
+
+/// Adds an eventual keyspace to the file. Its size is not known in advance.
+async fn copy_eventual(
+    client: &Client,
+    keyspace: &KeyspaceInfo,
+    partial: &mut Partial,
+) -> Result<(), NotCopied> {
+    let request = BackupSaveRequest { keyspace: keyspace.id };
+    let mut stream = client.backup_save(request).await.map_err(NotCopied::Refused)?;
+    while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
+        partial.append(&piece.blob, 0).map_err(NotCopied::File)?;
+    }
+    partial.end_keyspace(keyspace).map_err(NotCopied::File)
+}
+
+async fn is_deleted(client: &Client, keyspace: &KeyspaceInfo) -> Result<bool, Failure> {
+    Ok(!list(client).await?.keyspaces.iter().any(|now| now.id == keyspace.id))
 }
 
 fn is_eventual(keyspace: &KeyspaceInfo) -> bool {
@@ -316,7 +363,7 @@ fn is_eventual(keyspace: &KeyspaceInfo) -> bool {
 
 fn cannot_save_eventual(name: &str) -> String {
     format!(
-        "keyspace {name:?} is eventual, and snapshots have strong keyspaces only: leave it out of --keyspace"
+        "keyspace {name:?} is eventual, and --data-dir saves strong keyspaces only: save it from a running cluster"
     )
 }
 
@@ -336,7 +383,7 @@ async fn list(client: &Client) -> Result<KeyspaceListResponse, Failure> {
 /// The error for a snapshot of no keyspace.
 const NOTHING_LEFT: &str = "--without leaves nothing to save";
 
-/// The named keyspaces, or all strong ones if there are no names.
+/// The named keyspaces, or all if there are no names.
 fn choose<'a>(all: &'a [KeyspaceInfo], wanted: &Wanted) -> Result<Vec<&'a KeyspaceInfo>, Failure> {
     let is_unknown = |name: &&String| !all.iter().any(|info| info.name == **name);
     if let Some(name) = wanted.named.iter().chain(&wanted.without).find(is_unknown) {
@@ -346,11 +393,7 @@ fn choose<'a>(all: &'a [KeyspaceInfo], wanted: &Wanted) -> Result<Vec<&'a Keyspa
             known.join(", ")
         )));
     }
-    let is_named = |info: &&KeyspaceInfo| wanted.named.contains(&info.name);
-    if let Some(info) = all.iter().find(|info| is_named(info) && is_eventual(info)) {
-        return Err(failed(cannot_save_eventual(&info.name)));
-    }
-    let is_chosen = |info: &&KeyspaceInfo| wanted.has(&info.name) && !is_eventual(info);
+    let is_chosen = |info: &&KeyspaceInfo| wanted.has(&info.name);
     let chosen: Vec<&KeyspaceInfo> = all.iter().filter(is_chosen).collect();
     if chosen.is_empty() { Err(failed(NOTHING_LEFT.to_owned())) } else { Ok(chosen) }
 }

@@ -6,16 +6,17 @@
 //! checksum.
 //!
 //! For a snapshot of several keyspaces, the revision is that of the default one and the number of keys that of all. Each
-//! keyspace follows with its own numbers and settings.
+//! keyspace follows with its own numbers and settings. An eventual keyspace has the revision 0.
 
 use std::ffi::OsString;
 use std::path::Path;
 
 use clap::Args;
-use quorate_client::native::KeyspaceInfo;
+use quorate_client::native::{KeyspaceInfo, KeyspaceKind};
 use quorate_host::backup::{BackupError, CLUSTER_MAGIC, ClusterFile, MAGIC};
 use quorate_host::offline::Source;
-use quorate_store::Summary;
+use quorate_store::{Conflicts, Summary};
+use serde_json::Value;
 
 use super::progress::Progress;
 use crate::ctl::failure::{ERROR, Failure};
@@ -118,7 +119,11 @@ fn read_keyspaces(
     let mut keyspaces = Vec::new();
     for saved in file.keyspaces()? {
         let mut backup = file.backup(&saved)?;
-        let Summary { revision, keys, .. } = backup.summary(reading)?;
+        let (revision, keys) = if saved.info.kind() == KeyspaceKind::Eventual {
+            (0, backup.entries(reading, |_| Ok(()))?)
+        } else {
+            backup.summary(reading).map(|summary| (summary.revision, summary.keys))?
+        };
         keyspaces.push(Saved { info: saved.info, size: backup.size(), revision, keys });
     }
     Ok(keyspaces)
@@ -179,22 +184,38 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
 
 impl Saved {
     /// The settings that are not 0, with their names in the API.
-    fn settings(&self) -> Vec<(&'static str, u64)> {
+    fn settings(&self) -> Vec<(&'static str, Value)> {
         let settings = self.info.settings.unwrap_or_default();
         let all = [
             ("replicas", u64::from(settings.replicas)),
+            ("write", u64::from(settings.write)),
+            ("read", u64::from(settings.read)),
             ("maxBytes", settings.max_bytes),
             ("maxKeys", settings.max_keys),
             ("maxLeases", settings.max_leases),
             ("maxWatchers", settings.max_watchers),
             ("maxRequests", settings.max_requests),
         ];
-        all.into_iter().filter(|(_, value)| *value > 0).collect()
+        let numbers = all.into_iter().filter(|(_, value)| *value > 0);
+        let mut all: Vec<_> = numbers.map(|(name, value)| (name, value.into())).collect();
+        if self.info.kind() == KeyspaceKind::Eventual {
+            let conflicts = match quorate_store::KeyspaceSettings::from(settings).conflicts {
+                Conflicts::LastWriter => "last-writer",
+                Conflicts::Siblings => "siblings",
+                Conflicts::Max => "max",
+                Conflicts::Min => "min",
+                Conflicts::Sum => "sum",
+                Conflicts::Union => "union",
+            };
+            all.insert(0, ("kind", "eventual".into()));
+            all.push(("conflicts", conflicts.into()));
+        }
+        all
     }
 
     fn row(&self) -> Vec<String> {
         let settings = self.settings().into_iter().map(|(name, value)| format!("{name} {value}"));
-        let settings = settings.collect::<Vec<_>>().join(" ");
+        let settings = settings.collect::<Vec<_>>().join(" ").replace('"', "");
         let (revision, keys) = (self.revision.to_string(), self.keys.to_string());
         vec![self.info.name.clone(), revision, keys, format_size(self.size), settings]
     }

@@ -140,24 +140,3 @@ fn a_snapshot_leaves_out_what_it_is_told_to() {
         assert!(code != 0 && error.contains(reason), "{words:?}: {error}");
     }
 }
-
-#[test]
-fn a_snapshot_names_the_eventual_keyspaces_that_it_leaves_out() {
-    let member = Member::start();
-    member.prints("keyspace create orders", "");
-    member.prints("keyspace create carts --kind eventual", "");
-    let directory = tempfile::TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
-    let file = directory.path().join("all.db").display().to_string();
-    let (code, output, _) = member.run(&["snapshot", "save", &file], "");
-    assert_eq!(code, 0, "{output}");
-    let last = output.lines().last();
-    assert_eq!(last, Some("Not in the snapshot, because they are eventual: carts"));
-    let (_, status, _) = member.run(&["snapshot", "status", &file], "");
-    assert!(status.contains("orders") && !status.contains("carts"), "{status}");
-
-    let (_, output, _) = member.run(&["snapshot", "save", &file, "--keyspace", "orders"], "");
-    assert!(!output.contains("carts"), "nobody asked for it: {output}");
-    let (code, _, error) =
-        member.run(&["snapshot", "save", &file, "--keyspace", "orders,carts"], "");
-    assert!(code != 0 && error.contains("keyspace \"carts\" is eventual"), "{error}");
-}

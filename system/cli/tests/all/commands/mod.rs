@@ -1,6 +1,7 @@
 //! The commands as people meet them: what each prints, how it ends, and what it says to bad input.
 
 mod backup;
+mod backup_eventual;
 mod backup_keyspaces;
 mod check;
 pub mod common;
@@ -10,4 +11,5 @@ mod keyspaces;
 mod no_mutants;
 mod serve;
 mod sim;
+mod suspicion;
 pub mod up;

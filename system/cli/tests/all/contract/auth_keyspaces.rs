@@ -16,6 +16,8 @@ fn is_of_the_cluster(rpc: Rpc) -> bool {
     let of = [
         "/etcdserverpb.Auth/",
         "/etcdserverpb.Cluster/",
+        "/quorate.v1.Backup/",
+        "/quorate.v1.Gossip/",
         "/quorate.v1.Keyspace/",
         "/quorate.v1.Placement/",
     ];

@@ -7,16 +7,19 @@ use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
 use quorate_client::etcd::v3electionpb::*;
 use quorate_client::etcd::v3lockpb::lock_client::LockClient;
 use quorate_client::etcd::v3lockpb::{LockRequest, UnlockRequest};
+use quorate_client::native::backup_client::BackupClient;
 use quorate_client::native::data_client::DataClient;
+use quorate_client::native::gossip_client::GossipClient;
 use quorate_client::native::guard_client::GuardClient;
 use quorate_client::native::keyspace_client::KeyspaceClient;
 use quorate_client::native::placement_client::PlacementClient;
 use quorate_client::native::{
-    DataBatchRequest, DataDeleteRequest, DataGetRequest, DataPutRequest, DataScanRequest,
-    DataTransactRequest, DataUpdateRequest, DataWatchRequest, GuardListRequest, GuardRemoveRequest,
-    GuardSetRequest, Keys, KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest,
-    KeyspaceDescribeRequest, KeyspaceListRequest, KeyspaceSyncRequest, Operation,
-    PlacementListRequest, PlacementSetRequest, data_update_request, operation_result,
+    BackupSaveRequest, DataBatchRequest, DataDeleteRequest, DataGetRequest, DataPutRequest,
+    DataScanRequest, DataTransactRequest, DataUpdateRequest, DataWatchRequest, GossipAvoidRequest,
+    GossipSuspicionRequest, GuardListRequest, GuardRemoveRequest, GuardSetRequest, Keys,
+    KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest,
+    KeyspaceListRequest, KeyspaceSyncRequest, Operation, PlacementListRequest, PlacementSetRequest,
+    data_update_request, operation_result,
 };
 use tokio::time::timeout;
 use tonic::{Request, Status, Streaming};
@@ -40,10 +43,11 @@ pub(super) enum Takes {
 pub(super) fn takes(rpc: Rpc) -> Takes {
     match rpc {
         Rpc::AuthAuthenticate => Takes::Nothing,
-        Rpc::AuthAuthStatus => Takes::Honesty,
+        Rpc::AuthAuthStatus | Rpc::GossipAvoid => Takes::Honesty,
         Rpc::LeaseLeaseGrant
         | Rpc::GuardList
         | Rpc::PlacementList
+        | Rpc::GossipSuspicion
         // The default keyspace has no counters, sets and hashes to change.
         | Rpc::DataUpdate
         | Rpc::ClusterMemberList
@@ -71,6 +75,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         | Rpc::KeyspaceSync
         | Rpc::KeyspaceDelete
         | Rpc::PlacementSet
+        | Rpc::BackupSave
         | Rpc::ClusterMemberAdd
         | Rpc::ClusterMemberRemove
         | Rpc::ClusterMemberUpdate
@@ -313,6 +318,8 @@ async fn lines(client: &Client, rpc: Rpc) -> Result<(), Status> {
 
 async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
     let mut keyspace = KeyspaceClient::new(client.channel());
+    let mut gossip = GossipClient::new(client.channel());
+    let mut backup = BackupClient::new(client.channel());
     match rpc {
         Rpc::KeyspaceCreate => {
             let request = KeyspaceCreateRequest { name: "t".to_owned(), ..Default::default() };
@@ -335,6 +342,9 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
             .await
             .map(drop),
         Rpc::KeyspaceList => keyspace.list(KeyspaceListRequest {}).await.map(drop),
+        Rpc::GossipSuspicion => gossip.suspicion(GossipSuspicionRequest {}).await.map(drop),
+        Rpc::GossipAvoid => gossip.avoid(GossipAvoidRequest {}).await.map(drop),
+        Rpc::BackupSave => first(backup.save(BackupSaveRequest { keyspace: 99 }).await).await,
         other => data(client, other).await,
     }
 }
@@ -410,6 +420,9 @@ fn of_etcd(rpc: Rpc, expected: Option<(Code, &'static str)>) -> Option<(Code, &'
         | Rpc::KeyspaceDescribe
         | Rpc::KeyspaceList
         | Rpc::PlacementSet
+        | Rpc::GossipSuspicion
+        | Rpc::GossipAvoid
+        | Rpc::BackupSave
         | Rpc::PlacementList => Some((Code::Unimplemented, "")),
         // Its own clients sit between these services and its store, and lose the code.
         Rpc::LockLock
