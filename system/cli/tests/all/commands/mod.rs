@@ -5,6 +5,7 @@ mod backup_eventual;
 mod backup_keyspaces;
 mod check;
 pub mod common;
+mod conflicts;
 mod ctl;
 mod eventual;
 mod keyspaces;
