@@ -153,7 +153,7 @@ impl From<Rule> for Conflicts {
 }
 
 /// The rule of an eventual keyspace, as `--conflicts` takes it.
-fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
+pub fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
     let rule = Conflicts::try_from(keyspace.settings?.conflicts);
     let name = rule.map_or("unknown", |rule| rule.as_str_name().trim_start_matches("CONFLICTS_"));
     (keyspace.kind() == KeyspaceKind::Eventual).then(|| name.to_lowercase().replace('_', "-"))

@@ -15,7 +15,7 @@ use clap::Args;
 use quorate_client::native::{KeyspaceInfo, KeyspaceKind};
 use quorate_host::backup::{BackupError, CLUSTER_MAGIC, ClusterFile, MAGIC};
 use quorate_host::offline::Source;
-use quorate_store::{Conflicts, Summary};
+use quorate_store::Summary;
 use serde_json::Value;
 
 use super::progress::Progress;
@@ -198,15 +198,7 @@ impl Saved {
         ];
         let numbers = all.into_iter().filter(|(_, value)| *value > 0);
         let mut all: Vec<_> = numbers.map(|(name, value)| (name, value.into())).collect();
-        if self.info.kind() == KeyspaceKind::Eventual {
-            let conflicts = match quorate_store::KeyspaceSettings::from(settings).conflicts {
-                Conflicts::LastWriter => "last-writer",
-                Conflicts::Siblings => "siblings",
-                Conflicts::Max => "max",
-                Conflicts::Min => "min",
-                Conflicts::Sum => "sum",
-                Conflicts::Union => "union",
-            };
+        if let Some(conflicts) = crate::ctl::keyspace::conflicts(&self.info) {
             all.insert(0, ("kind", "eventual".into()));
             all.push(("conflicts", conflicts.into()));
         }

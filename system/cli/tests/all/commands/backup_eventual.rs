@@ -123,14 +123,21 @@ async fn a_backup_without_one_member_is_restored_on_more_members_and_on_fewer() 
 }
 
 #[test]
-fn permissions_and_an_empty_keyspace_are_restored() {
+fn permissions_rules_limits_and_an_empty_keyspace_are_restored() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join("all.db").display().to_string();
     let old = Cluster::start(directory.path(), places(1), "first");
     create(&old, "carts", "");
+    create(&old, "drafts", "--conflicts siblings --max-keys 2");
+    let absent = at(&old, 0, "get page -w json --keyspace drafts").ok();
+    let absent: Value = serde_json::from_str(&absent).unwrap();
+    let context = absent["context"].as_str().unwrap();
     for line in [
         "keyspace create empty --kind eventual",
         "put mine 1 --keyspace carts",
+        &format!("put page left --context {context} --keyspace drafts"),
+        &format!("put page right --context {context} --keyspace drafts"),
+        "flag enable sale --keyspace carts",
         "user add root:pw",
         "user grant-role root root",
         "user add ada:pw",
@@ -150,6 +157,13 @@ fn permissions_and_an_empty_keyspace_are_restored() {
     let error = at(&new, 0, "get gone --keyspace carts --user ada:pw").failed(1);
     assert!(error.contains("permission denied"), "{error}");
     at(&new, 0, "put a 1 --keyspace empty --user root:pw").ok();
+    let drafts = |line: &str| at(&new, 0, &format!("{line} --keyspace drafts --user root:pw"));
+    drafts(&format!("put page middle --context {context}")).ok();
+    let page = drafts("get page").ok();
+    assert!(["left", "right", "middle"].iter().all(|value| page.contains(value)), "{page}");
+    let error = drafts("put another 1").failed(1);
+    assert!(error.contains("limit of 2 keys"), "{error}");
+    assert_eq!(in_carts(&new, "flag get sale --user root:pw"), "true\n");
 }
 
 #[test]
