@@ -139,11 +139,17 @@ pub enum Rpc {
     PlacementSet,
     /// `/quorate.v1.Placement/List`
     PlacementList,
+    /// `/quorate.v1.Gossip/Suspicion`
+    GossipSuspicion,
+    /// `/quorate.v1.Gossip/Avoid`
+    GossipAvoid,
+    /// `/quorate.v1.Backup/Save`
+    BackupSave,
 }
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 69] = [
+    pub const ALL: [Rpc; 72] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -213,6 +219,9 @@ impl Rpc {
         Rpc::KeyspaceSync,
         Rpc::PlacementSet,
         Rpc::PlacementList,
+        Rpc::GossipSuspicion,
+        Rpc::GossipAvoid,
+        Rpc::BackupSave,
     ];
 
     /// The call under a path.
@@ -287,6 +296,9 @@ impl Rpc {
             "/quorate.v1.Keyspace/Sync" => Some(Rpc::KeyspaceSync),
             "/quorate.v1.Placement/Set" => Some(Rpc::PlacementSet),
             "/quorate.v1.Placement/List" => Some(Rpc::PlacementList),
+            "/quorate.v1.Gossip/Suspicion" => Some(Rpc::GossipSuspicion),
+            "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
+            "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             _ => None,
         }
     }
@@ -363,6 +375,9 @@ impl Rpc {
             Rpc::KeyspaceSync => "/quorate.v1.Keyspace/Sync",
             Rpc::PlacementSet => "/quorate.v1.Placement/Set",
             Rpc::PlacementList => "/quorate.v1.Placement/List",
+            Rpc::GossipSuspicion => "/quorate.v1.Gossip/Suspicion",
+            Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
+            Rpc::BackupSave => "/quorate.v1.Backup/Save",
         }
     }
 }
