@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 /// The compiled `.proto` files, relative to the proto directory. Their imports are included.
-const ROOTS: [&str; 14] = [
+const ROOTS: [&str; 15] = [
     "mvccpb/kv.proto",
     "authpb/auth.proto",
     "etcdserverpb/kv.proto",
@@ -31,6 +31,7 @@ const ROOTS: [&str; 14] = [
     "quorate/v1/guard.proto",
     "quorate/v1/keyspace.proto",
     "quorate/v1/placement.proto",
+    "quorate/v1/redis.proto",
 ];
 
 /// The options of `xtask codegen`.

@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 9] = [
+const STEPS: [Step; 10] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -67,6 +67,12 @@ const STEPS: [Step; 9] = [
         what: "bugs that are put back, found by stories, the model checker and seeds",
         environment: &[],
         command: "cargo run --release -p xtask -- mutants",
+    },
+    Step {
+        name: "redis",
+        what: "300,000 random commands to a real Redis and to Quorate (needs redis-server 7.0)",
+        environment: &[("QUORATE_REDIS_SEEDS", "200")],
+        command: "cargo test -p quorate --test all redis::differ",
     },
     Step {
         name: "differ",

@@ -8,6 +8,7 @@ use crate::keyspace::quota::Quota;
 use crate::large::background_reads::BackgroundReads;
 use crate::large::budget::Budget;
 use crate::member::space::Space;
+use crate::redis::strong;
 use crate::trace;
 use quorate_host::stats::Counter;
 use quorate_host::{Host, View};
@@ -78,6 +79,8 @@ pub struct Service {
     pub queue_wakes: Arc<Counter>,
     /// How often a large response was read as a whole to determine its length.
     pub surveys: Arc<Counter>,
+    /// The locks and cursors of Redis clients.
+    pub redis: strong::Shared,
 }
 
 impl Service {
@@ -106,6 +109,7 @@ impl Service {
             events: Arc::default(),
             queue_wakes: Arc::default(),
             surveys: Arc::default(),
+            redis: strong::Shared::default(),
         }))
     }
 
@@ -130,6 +134,7 @@ impl Service {
             events: self.events.clone(),
             queue_wakes: self.queue_wakes.clone(),
             surveys: self.surveys.clone(),
+            redis: strong::Shared::default(),
         })
     }
 

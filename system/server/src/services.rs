@@ -12,12 +12,14 @@ use crate::etcd::lock::LockService;
 use crate::etcd::maintenance::MaintenanceService;
 use crate::etcd::watch::WatchService;
 use crate::member::{corruption, learner};
+use crate::redis::strong::RedisService;
 use crate::service::Service;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::v3electionpb::election_server::ElectionServer;
 use quorate_wire::etcd::v3lockpb::lock_server::LockServer;
 use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::native::v1::guard_server::GuardServer;
+use quorate_wire::native::v1::redis_server::RedisServer;
 use quorate_wire::range_raw::RawKvServer;
 use quorate_wire::watch_raw::RawWatchServer;
 use std::convert::Infallible;
@@ -53,10 +55,12 @@ impl Services {
         let lock = LockServer::new(LockService(service.clone()));
         let election = ElectionServer::new(ElectionService(service.clone()));
         let guard = GuardServer::new(GuardService(service.clone()));
+        let redis = RedisServer::new(RedisService(service.clone()));
         let rest = Routes::new(watch.max_decoding_message_size(limit))
             .add_service(maintenance.max_decoding_message_size(limit))
             .add_service(lock.max_decoding_message_size(limit))
             .add_service(election.max_decoding_message_size(limit))
+            .add_service(redis.max_decoding_message_size(limit))
             .add_service(guard.max_decoding_message_size(limit));
         Services {
             service: service.clone(),

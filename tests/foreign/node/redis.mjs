@@ -1,9 +1,9 @@
 // The npm packages ioredis and redis with their defaults: node redis.mjs HOST:PORT
 //
-// Each check prints one line, "ok NAME" or "FAILED NAME: why"; the exit code says whether all passed.
+// Database 0 is eventual, and database 1 is strong. Each check prints one line, "ok NAME" or "FAILED NAME: why"; the exit code says whether all passed.
 import assert from "node:assert/strict";
 import Redis from "ioredis";
-import { createClient } from "redis";
+import { WatchError, createClient } from "redis";
 
 const [host, port] = process.argv[2].split(":");
 
@@ -22,6 +22,12 @@ async function ioredis() {
     const keys = [];
     for await (const some of client.scanStream({ match: "io/*" })) keys.push(...some);
     assert.deepEqual(keys.sort(), ["io/hash", "io/hits", "io/set", "io/text"]);
+    await client.select(1);
+    await client.watch("io/n");
+    assert.deepEqual(await client.multi().set("io/n", 1, "NX").incr("io/n").exec(), [[null, "OK"], [null, 2]]);
+    await client.watch("io/n");
+    await client.incr("io/n");
+    assert.equal(await client.multi().incr("io/n").exec(), null);
   } finally {
     client.disconnect();
   }
@@ -41,6 +47,12 @@ async function nodeRedis() {
     assert.deepEqual([...(await client.sMembers("node/set"))].sort(), ["x", "y"]);
     await assert.rejects(client.multi().set("node/never", 1).exec(), /replicas that agree|EXECABORT/);
     assert.equal(await client.exists("node/never"), 0);
+    await client.select(1);
+    await client.watch("node/n");
+    assert.deepEqual(await client.multi().set("node/n", 1).incr("node/n").exec(), ["OK", 2]);
+    await client.watch("node/n");
+    await client.incr("node/n");
+    await assert.rejects(client.multi().incr("node/n").exec(), WatchError);
   } finally {
     client.destroy();
   }

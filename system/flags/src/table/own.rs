@@ -57,13 +57,13 @@ pub const FLAGS: &[Flag] = &[
         "listen-redis-urls",
         "",
         ListenRedis,
-        "Where Redis clients reach the eventual keyspaces: redis://127.0.0.1:6379, or rediss:// with TLS.",
+        "Where Redis clients reach the keyspaces of --redis-db: redis://127.0.0.1:6379, or rediss:// with TLS.",
     ),
     works(
         "redis-db",
         "",
         Databases,
-        "The keyspaces of Redis' database numbers, as 0=carts,1=sessions; may be repeated. 2=carts:serial has \
+        "The eventual or strong keyspaces of Redis' database numbers, as 0=carts,1=sessions; may be repeated. 2=carts:serial has \
          the serial keys of a keyspace. Without the flag, database 0 is the keyspace redis, which the members create.",
     ),
     works(

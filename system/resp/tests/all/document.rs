@@ -10,6 +10,8 @@ const START: &str = "# Redis commands
 
 Quorate understands these commands of Redis 7. `cargo test -p quorate-resp` compares this page with \
 the table in `system/resp/src/table`; `UPDATE_GOLDENFILES=1` rewrites it.
+
+Transactions and `MSETNX` need a [strong database](redis.md#strong-databases). `SETNX` and `SET` with `NX` need one too, or [serial keys](redis.md#serial-keys).
 ";
 
 const GROUPS: [(&str, &str); 8] = [

@@ -56,6 +56,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataUpdate => Needs::Keys,
         Rpc::DataScan | Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Needs::Keys,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
+        Rpc::RedisExecute => Needs::Keys,
         Rpc::GuardList => Needs::User,
         Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceDelete | Rpc::KeyspaceSync => {
             Needs::Root

@@ -20,6 +20,7 @@ use quorate_store::touch::{Right, Span, Touch};
 use quorate_store::{Action, AuthChange, Grant, KeyRange};
 use quorate_wire::etcd::rpcs::Rpc;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -72,7 +73,20 @@ pub struct Call {
     pub peer: Option<SocketAddr>,
 }
 
+/// A gRPC call or a Redis command, by the name that its record shows.
+pub(crate) struct NamedCall {
+    pub name: Cow<'static, str>,
+    pub user: Option<Bytes>,
+    pub peer: Option<SocketAddr>,
+}
+
 impl Call {
+    fn named(&self) -> NamedCall {
+        NamedCall { name: self.rpc.path().into(), user: self.user.clone(), peer: self.peer }
+    }
+}
+
+impl NamedCall {
     fn fields(&self, notes: Notes, rest: &[(&str, Value)]) -> String {
         let millis = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
         let user = self.user.as_ref().map(|user| String::from_utf8_lossy(user).into_owned());
@@ -80,7 +94,7 @@ impl Call {
             ("time", json!(millis as u64)),
             ("user", json!(user)),
             ("peer", json!(self.peer.map(|peer| peer.to_string()))),
-            ("call", json!(self.rpc.path())),
+            ("call", json!(self.name)),
         ];
         if let Some(keyspace) = notes.keyspace {
             fields.push(("keyspace", json!(keyspace)));
@@ -141,14 +155,30 @@ impl Audit {
         if !needs.is_admin() {
             return Ok(());
         }
+        self.record_named_intent(&call.named()).await
+    }
+
+    /// Like [`Audit::record_intent`], for a call that is known to be administrative.
+    pub(crate) async fn record_named_intent(&self, call: &NamedCall) -> Result<(), String> {
         self.put_durably(call.fields(Notes::default(), &[("intent", json!(true))])).await
     }
 
     /// Carries out a call and records its result, also when the client goes away before the end.
-    pub async fn record_call<T>(
+    pub fn record_call<T>(
         &self,
         host: &Host,
         call: Call,
+        work: impl Future<Output = T>,
+        outcome: impl FnOnce(&T) -> (i32, bool),
+    ) -> impl Future<Output = T> {
+        self.record_named(host, call.named(), work, outcome)
+    }
+
+    /// Like [`Audit::record_call`], also for Redis commands.
+    pub(crate) async fn record_named<T>(
+        &self,
+        host: &Host,
+        call: NamedCall,
         work: impl Future<Output = T>,
         outcome: impl FnOnce(&T) -> (i32, bool),
     ) -> T {
@@ -183,7 +213,7 @@ impl Audit {
     ) {
         let mut notes = Notes { keyspace: keyspace.map(str::to_owned), ..Notes::default() };
         notes.add(span, Right::Read);
-        let call = Call { rpc: Rpc::WatchWatch, user, peer: None };
+        let call = Call { rpc: Rpc::WatchWatch, user, peer: None }.named();
         let rest = [("allowed", json!(allowed)), ("revision", json!(revision))];
         self.put_now(call.fields(notes, &rest));
     }
@@ -249,7 +279,7 @@ impl Audit {
 struct OpenCall<'a> {
     audit: &'a Audit,
     host: &'a Host,
-    call: Call,
+    call: NamedCall,
     notes: Arc<Mutex<Notes>>,
     /// The status code and whether the call was allowed; `None` until the call has ended.
     outcome: Option<(i32, bool)>,
@@ -311,6 +341,18 @@ pub fn sharing_notes<W: Future>(work: W) -> impl Future<Output = W::Output> {
             None => work.await,
         }
     }
+}
+
+/// Wraps work whose keys the caller has noted already.
+pub(crate) fn without_notes<W: Future>(work: W) -> impl Future<Output = W::Output> {
+    NOTES.scope(Arc::default(), work)
+}
+
+/// Notes the user that tries to log in.
+pub(crate) fn note_user(name: &[u8]) {
+    // Anybody may send a name of any length.
+    let name = String::from_utf8_lossy(&name[..name.len().min(256)]);
+    with_notes(|notes| notes.subject = Some(format!("user {name}")));
 }
 
 /// Notes the keys that an action touches, and the subject of a change to users and roles.

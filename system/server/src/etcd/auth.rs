@@ -91,6 +91,31 @@ impl AuthService {
         if right { Ok(auth.revision()) } else { Err(errors::authentication_failed()) }
     }
 
+    /// Issues a token for a user who was identified at this revision of the users and roles. `None` if they have changed since.
+    pub(crate) async fn issue_token(
+        &self,
+        name: &str,
+        auth_revision: u64,
+    ) -> Result<Option<pb::AuthenticateResponse>, Status> {
+        let token = self.0.tokens.prefix()?;
+        let login = AuthChange::Authenticate { user: name.to_owned().into(), token };
+        let caller = Caller { auth_revision, ..Caller::default() };
+        let outcome = self.0.write(caller, Action::Auth(login)).await?;
+        if outcome.result == Err(StoreError::Auth(AuthError::OldRevision)) {
+            return Ok(None);
+        }
+        let (answer, revision) = settled(outcome)?;
+        let Answer::Authenticate { token, revision: signed_at } = answer else {
+            return Err(Status::internal(format!("a login answered {answer:?}")));
+        };
+        let token = match token {
+            Some(token) => text(&token),
+            None => self.0.tokens.sign(name, signed_at)?,
+        };
+        let header = self.0.header(revision);
+        Ok(Some(pb::AuthenticateResponse { header, token }))
+    }
+
     /// Returns the newest view if the caller is root, or if `is_own` says that the caller asks about itself.
     async fn look<T>(
         &self,
@@ -190,24 +215,9 @@ impl Auth for AuthService {
         let pb::AuthenticateRequest { name, password } = request.into_inner();
         loop {
             let auth_revision = self.check_password(&name, password.clone()).await?;
-            let token = self.0.tokens.prefix()?;
-            let login = AuthChange::Authenticate { user: name.clone().into(), token };
-            let caller = Caller { auth_revision, ..Caller::default() };
-            let outcome = self.0.write(caller, Action::Auth(login)).await?;
-            if outcome.result == Err(StoreError::Auth(AuthError::OldRevision)) {
-                // Users or roles have changed since the password was checked.
-                continue;
+            if let Some(response) = self.issue_token(&name, auth_revision).await? {
+                return Ok(Response::new(response));
             }
-            let (answer, revision) = settled(outcome)?;
-            let Answer::Authenticate { token, revision: signed_at } = answer else {
-                return Err(Status::internal(format!("a login answered {answer:?}")));
-            };
-            let token = match token {
-                Some(token) => text(&token),
-                None => self.0.tokens.sign(&name, signed_at)?,
-            };
-            let header = self.0.header(revision);
-            return Ok(Response::new(pb::AuthenticateResponse { header, token }));
         }
     }
 

@@ -234,7 +234,7 @@ impl Server {
                     drop(place);
                     let mut stopped = self.stopped.clone();
                     tokio::select! {
-                        () = crate::redis::serve(self.front.redis.clone(), stream) => {}
+                        () = crate::redis::serve(self.front.redis.clone(), self.router.clone(), stream) => {}
                         _ = stopped.wait_for(|stopped| *stopped) => {}
                     }
                 }

@@ -69,17 +69,27 @@ impl Members {
         keyspace: &Keyspace,
         known: &Known,
     ) -> Result<Keeper, Status> {
+        self.one_of(service, &keyspace.name, &keyspace.members, known)
+    }
+
+    /// Like [`Members::keeper`], for the keyspace with this name and among the members with these ids.
+    pub fn one_of(
+        &self,
+        service: &Service,
+        name: &str,
+        ids: &[u64],
+        known: &Known,
+    ) -> Result<Keeper, Status> {
         let (members, connected) = (service.host.members(), service.host.status().connected_peers);
         let me = service.host.member_id();
-        let keeps = |id: u64| keyspace.members.contains(&id) && id != me;
+        let keeps = |id: u64| ids.contains(&id) && id != me;
         let mut keepers: Vec<_> = members.iter().filter(|member| keeps(member.id.0)).collect();
         keepers.sort_by_key(|member| !connected.contains(&member.id));
         let urls: Vec<&str> =
             keepers.iter().flat_map(|member| &member.client_urls).map(String::as_str).collect();
         let refuse = |why: &str| {
             Err(Status::unavailable(format!(
-                "quorate: this member does not keep keyspace {:?}, and {why}: use {}",
-                keyspace.name,
+                "quorate: this member does not keep keyspace {name:?}, and {why}: use {}",
                 urls.join(",")
             )))
         };
@@ -96,7 +106,7 @@ impl Members {
             Ok(channel) => channel,
             Err(why) => return refuse(&why),
         };
-        let advice = format!("use {} for keyspace {:?}", urls.join(","), keyspace.name);
+        let advice = format!("use {} for keyspace {name:?}", urls.join(","));
         Ok(Keeper { channel, url: (*url).to_owned(), advice })
     }
 

@@ -22,18 +22,15 @@ use crate::service::Service;
 use crate::services::Services;
 use forward::{FORWARDED, Keeper, Members};
 use http::{HeaderValue, Request};
-use quorate_base::Instant;
 use quorate_host::{GroupId, View};
-use quorate_resilience::{RateLimitError, RateLimiter, RateLimiterSettings};
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, KeyspaceSettings};
 use quorate_wire::KEYSPACE_METADATA;
 use quorate_wire::native::v1::data_server::DataServer;
 use quota::Quota;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 use tonic::Status;
-use usage::{Limit, Usage};
+use usage::Usage;
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
 const OF_THE_CLUSTER: [&str; 5] = [
@@ -49,7 +46,6 @@ pub struct OpenKeyspace {
     settings: KeyspaceSettings,
     /// The services.
     pub services: Services,
-    rate: Option<Mutex<RateLimiter>>,
 }
 
 impl OpenKeyspace {
@@ -99,21 +95,18 @@ impl Destination {
 /// The services of all keyspaces that were called.
 pub struct Keyspaces {
     open: Arc<Mutex<BTreeMap<u64, Arc<OpenKeyspace>>>>,
-    members: Arc<Members>,
+    /// What clients do in eventual keyspaces, which have no services that stay open.
+    eventual: Mutex<BTreeMap<u64, Arc<Usage>>>,
+    /// The connections to other members.
+    pub members: Arc<Members>,
     /// Most bytes of a message.
     max_message_bytes: usize,
-    origin: std::time::Instant,
 }
 
 impl Keyspaces {
     /// Creates the table, without any services.
     pub fn new(max_message_bytes: usize, members: Arc<Members>) -> Keyspaces {
-        Keyspaces {
-            open: Arc::default(),
-            members,
-            max_message_bytes,
-            origin: std::time::Instant::now(),
-        }
+        Keyspaces { open: Arc::default(), members, max_message_bytes, eventual: Mutex::default() }
     }
 
     /// Finds who serves a call.
@@ -141,6 +134,7 @@ impl Keyspaces {
                 return Err(eventual_keyspace(&text));
             }
             if let Some(data) = EventualData::open(service, keyspace) {
+                self.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
                 let data = DataServer::new(data).max_decoding_message_size(self.max_message_bytes);
                 return Ok(Target::Eventual(data));
             }
@@ -152,7 +146,7 @@ impl Keyspaces {
             {
                 return Ok(Target::There(keeper));
             }
-            self.check_rate(&open, keyspace)?;
+            open.usage().admit(keyspace)?;
             return Ok(Target::Here(open));
         }
         // This member opens the keyspace soon if it is named. Meanwhile the others serve it.
@@ -166,7 +160,7 @@ impl Keyspaces {
     }
 
     /// The services of a keyspace that this member keeps. They are made again when its settings have changed.
-    fn open(&self, service: &Service, keyspace: &Keyspace) -> Option<Arc<OpenKeyspace>> {
+    pub fn open(&self, service: &Service, keyspace: &Keyspace) -> Option<Arc<OpenKeyspace>> {
         let mut open = self.open.lock().expect("no holder of this lock panics");
         let Some(host) = service.host.keyspace(GroupId(keyspace.id)) else {
             open.remove(&keyspace.id);
@@ -181,9 +175,8 @@ impl Keyspaces {
         let usage = known.map(|known| known.usage().clone()).unwrap_or_default();
         let settings = keyspace.settings.clone();
         let of_keyspace = service.of_keyspace(host, Quota::new(keyspace, usage));
-        let rate = limiter(settings.max_requests).map(Mutex::new);
         let services = Services::new(&of_keyspace, self.max_message_bytes);
-        let made = Arc::new(OpenKeyspace { settings, services, rate });
+        let made = Arc::new(OpenKeyspace { settings, services });
         open.insert(keyspace.id, made.clone());
         self.forget_when_closed(keyspace.id, &made);
         Some(made)
@@ -206,26 +199,17 @@ impl Keyspaces {
     /// What clients do in a keyspace at this member.
     pub fn usage(&self, id: u64) -> Arc<Usage> {
         let open = self.open.lock().expect("no holder of this lock panics");
-        open.get(&id).map(|open| open.usage().clone()).unwrap_or_default()
+        let eventual = self.eventual.lock().expect("no holder of this lock panics");
+        open.get(&id).map(|open| open.usage()).or(eventual.get(&id)).cloned().unwrap_or_default()
     }
 
-    fn check_rate(&self, open: &OpenKeyspace, keyspace: &Keyspace) -> Result<(), Status> {
-        open.usage().requests.count();
-        let Some(rate) = &open.rate else { return Ok(()) };
-        let now = Instant(self.origin.elapsed().as_nanos() as u64);
-        let taken = rate.lock().expect("no holder of this lock panics").take(now, 1..=1);
-        let wait = match taken {
-            Ok(_) => return Ok(()),
-            Err(RateLimitError::TooSoon { wait }) => wait,
-            Err(RateLimitError::Never { .. }) => unreachable!("one call is always possible"),
-        };
-        open.usage().refused(Limit::Requests).count();
-        Err(Status::resource_exhausted(format!(
-            "quorate: keyspace {:?} takes {} requests a second at this member: wait {} ms, or raise its max_requests",
-            keyspace.name,
-            open.settings.max_requests,
-            wait.as_millis() + 1
-        )))
+    /// The counters and the rate limit of an eventual keyspace, which native calls and Redis commands share.
+    pub fn eventual_usage(&self, catalogue: &quorate_store::Keyspaces, id: u64) -> Arc<Usage> {
+        let mut all = self.eventual.lock().expect("no holder of this lock panics");
+        if !all.contains_key(&id) {
+            all.retain(|id, _| !catalogue.is_deleted(*id));
+        }
+        all.entry(id).or_default().clone()
     }
 }
 
@@ -242,14 +226,4 @@ pub fn visible<'a>(
     let keyspace = catalogue.keyspaces().find(name);
     let is_allowed = service.may_enter(known, catalogue, keyspace.map_or(0, |found| found.id))?;
     Ok(keyspace.filter(|_| is_allowed))
-}
-
-/// The least number of calls that may come at once: a lock needs several.
-const LEAST_BURST: u32 = 10;
-
-/// A limiter for so many calls a second, a tenth of which may come at once, or [`LEAST_BURST`]. `None` for no limit.
-fn limiter(per_second: u64) -> Option<RateLimiter> {
-    let calls = u32::try_from(per_second).unwrap_or(u32::MAX);
-    let burst = (calls / 10).max(LEAST_BURST);
-    RateLimiter::new(RateLimiterSettings { calls, per: Duration::from_secs(1), burst }).ok()
 }

@@ -9,12 +9,16 @@ use crate::keyspace::usage::{Limit, Usage};
 use crate::service::Service;
 use quorate_host::GroupId;
 use quorate_raft::Role;
+use quorate_store::KeyspaceKind;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// The numbers of one keyspace.
+#[derive(Default)]
 struct Row {
     name: String,
+    /// An eventual keyspace has only the counters of requests.
+    is_eventual: bool,
     keys: u64,
     bytes: u64,
     leases: u64,
@@ -43,7 +47,7 @@ pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
     ];
     for (name, help, number) in always {
         page.metric(name, Kind::Gauge, help);
-        for row in &rows {
+        for row in rows.iter().filter(|row| !row.is_eventual) {
             page.sample(name, &[("keyspace", &row.name)], number(row));
         }
     }
@@ -86,16 +90,21 @@ pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
 fn rows(service: &Service, keyspaces: &Keyspaces) -> Vec<Row> {
     let catalogue = service.view();
     let row = |keyspace: &quorate_store::Keyspace| {
+        let (name, usage) = (keyspace.name.clone(), keyspaces.usage(keyspace.id));
+        if keyspace.kind == KeyspaceKind::Eventual {
+            return Some(Row { name, is_eventual: true, usage, ..Row::default() });
+        }
         let host = service.host.keyspace(GroupId(keyspace.id))?;
         let view = host.view();
         Some(Row {
-            name: keyspace.name.clone(),
+            name,
+            is_eventual: false,
             keys: view.keys(),
             bytes: view.size().total,
             // An engine that cannot be read stops the member elsewhere.
             leases: view.leases().map_or(0, |leases| leases.len() as u64),
             leads: host.status().role == Role::Leader,
-            usage: keyspaces.usage(keyspace.id),
+            usage,
         })
     };
     catalogue.keyspaces().all().filter_map(row).collect()

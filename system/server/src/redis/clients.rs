@@ -96,6 +96,11 @@ impl Client {
         self.addresses.0
     }
 
+    /// The address of the client.
+    pub fn peer(&self) -> Option<SocketAddr> {
+        self.addresses.1
+    }
+
     /// What the client says about itself.
     pub fn about(&self) -> MutexGuard<'_, About> {
         self.about.lock().expect("no holder of this lock panics")

@@ -6,20 +6,26 @@
 //! The replies of a client that does not read wait in memory up to a limit. Up to that limit, requests are read and carried out, because many
 //! clients send a whole pipeline before they read the first reply.
 
-use super::databases::Open;
+use super::clients::Client;
+use super::databases::{Database, Open};
 use super::plan::Plan;
 use super::reads::{self, Comparison, Question};
 use super::session::Session;
 use super::steps::Steps;
-use super::walk::{self, Walk};
+use super::strong::{COPY_BETWEEN, Strong};
+use super::transaction::Transaction;
+use super::walk::Walk;
 use super::writes::{self, Told};
 use super::{MAX_ARGUMENT, Redis, told};
+use crate::audit::{self, Audit, NamedCall};
 use crate::front::stream::Stream;
+use crate::router::Router;
 use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
-use quorate_host::eventual::{Answer, KeyState, OnlyIf, Operation, Value, Waiting, time_of_day};
+use quorate_host::eventual::{KeyState, OnlyIf, Operation, Value, Waiting, time_of_day};
 use quorate_resp::errors::TRANSACTION_ABORTED;
 use quorate_resp::{ClientCommand, Command, Parser, Reply, ReplyMode};
+use quorate_store::DEFAULT_KEYSPACE;
 use quorate_store::touch::Right;
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -58,21 +64,25 @@ enum Silence {
 /// A connection.
 struct Connection {
     redis: Arc<Redis>,
+    client: Arc<Client>,
     session: Session,
+    transaction: Transaction,
     output: BytesMut,
     owed: VecDeque<Owed>,
     /// Whether a write is among `owed`.
     owes_write: bool,
     silence: Silence,
-    /// The client has sent a transaction, which is not carried out. This is true until its end.
+    /// The client has sent a transaction to an eventual keyspace, which refuses it. This is true until its end.
     skips_transaction: bool,
 }
 
 /// Serves a connection until it ends.
-pub async fn serve(redis: Arc<Redis>, stream: Stream) {
+pub async fn serve(redis: Arc<Redis>, router: Arc<Router>, stream: Stream) {
     let client = redis.clients.add(stream.addresses());
     let connection = Connection {
-        session: Session::new(redis.clone(), client.clone()),
+        session: Session::new(redis.clone(), router, client.clone()),
+        client: client.clone(),
+        transaction: Transaction::default(),
         redis: redis.clone(),
         output: BytesMut::new(),
         owed: VecDeque::new(),
@@ -81,14 +91,14 @@ pub async fn serve(redis: Arc<Redis>, stream: Stream) {
         skips_transaction: false,
     };
     tokio::select! {
-        () = connection.serve(stream, &client) => {}
+        () = connection.serve(stream) => {}
         () = client.killed.notified() => {}
     }
     redis.clients.remove(client.number);
 }
 
 impl Connection {
-    async fn serve(mut self, stream: Stream, client: &super::clients::Client) {
+    async fn serve(mut self, stream: Stream) {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let (mut parser, mut input) = (Parser::with_max_bulk(MAX_ARGUMENT), BytesMut::new());
         let mut arguments = Vec::new();
@@ -111,7 +121,7 @@ impl Connection {
                 read = reader.read_buf(&mut input), if needs_more => {
                     match read {
                         Ok(0) | Err(_) => return,
-                        Ok(_) => client.note_use(),
+                        Ok(_) => self.client.note_use(),
                     }
                 }
             }
@@ -148,73 +158,121 @@ impl Connection {
             self.session.close();
         }
         self.settle().await;
+        self.session.publish_count();
         self.redis.commands.fetch_add(count, Ordering::Relaxed);
         self.output.len() < MAX_UNREAD
     }
 
     /// Carries out a request. `has_more` says that the client has sent others behind it.
     async fn run(&mut self, arguments: &[Bytes], has_more: bool) {
+        let silence = self.silence;
+        if silence == Silence::ForOne {
+            self.silence = Silence::No;
+        }
+        // No reply is owed while the client wants none.
+        let length = self.output.len();
+        match self.redis.service.audit.clone() {
+            Some(audit) => Box::pin(self.run_audited(&audit, arguments, has_more)).await,
+            None => self.carry_out(arguments, has_more).await,
+        }
+        let on = || Command::Client(ClientCommand::Reply(ReplyMode::On));
+        if silence != Silence::No && Command::parse(arguments) != Ok(on()) {
+            self.settle().await;
+            self.output.truncate(length);
+        }
+    }
+
+    /// Carries out a request to its end, and records it in the audit log.
+    async fn run_audited(&mut self, audit: &Audit, arguments: &[Bytes], has_more: bool) {
+        let (name, user) = (super::audit::name(arguments).into(), self.session.user().cloned());
+        let call = NamedCall { name, user, peer: self.client.peer() };
+        let intent = match self.session.is_root() && super::audit::is_administrative(arguments) {
+            true => audit.record_named_intent(&call).await,
+            false => Ok(()),
+        };
+        let (redis, length) = (self.redis.clone(), self.output.len());
+        let work = async {
+            if let Some(name) =
+                self.session.keyspace_name().filter(|name| *name != DEFAULT_KEYSPACE)
+            {
+                audit::note_keyspace(name);
+            }
+            super::audit::note(arguments, &self.transaction);
+            match intent {
+                Ok(()) => audit::without_notes(self.carry_out(arguments, has_more)).await,
+                Err(why) => {
+                    self.refuse(format!("ERR the audit log cannot be written: {why}")).await
+                }
+            }
+            self.settle().await;
+            super::audit::outcome(&self.output[length..])
+        };
+        audit.record_named(&redis.service.host, call, work, |outcome| *outcome).await;
+    }
+
+    async fn carry_out(&mut self, arguments: &[Bytes], has_more: bool) {
+        if self.transaction.is_open() {
+            let Connection { transaction, session, output, .. } = self;
+            return Box::pin(transaction.take(session, arguments, output)).await;
+        }
         let command = match Command::parse(arguments) {
             Ok(command) => command,
             Err(error) => return self.refuse(error.as_bytes()).await,
         };
-        if let Command::Client(ClientCommand::Reply(mode)) = command {
-            self.settle().await;
-            self.silence = match mode {
-                ReplyMode::On => Silence::No,
-                ReplyMode::Off => Silence::Yes,
-                ReplyMode::Skip if self.silence == Silence::Yes => Silence::Yes,
-                ReplyMode::Skip => Silence::ForOne,
-            };
-            if mode == ReplyMode::On {
-                self.reply().ok();
-            }
-            return;
-        }
-        if self.silence == Silence::No {
-            return self.carry_out(command, has_more).await;
-        }
-        self.settle().await;
-        let length = self.output.len();
-        self.carry_out(command, has_more).await;
-        self.settle().await;
-        self.output.truncate(length);
-        if self.silence == Silence::ForOne {
-            self.silence = Silence::No;
-        }
-    }
-
-    async fn carry_out(&mut self, command: Command, has_more: bool) {
         if let Err(why) = self.session.check_authentication(&command) {
             let why = why.to_owned();
             return self.refuse(why).await;
         }
-        if self.skips_transaction || matches!(command, Command::Multi | Command::Watch(_)) {
-            return self.skip_transaction(command, has_more).await;
+        if self.skips_transaction {
+            return self.skip_transaction(command).await;
         }
         match Plan::of(command) {
             ControlFlow::Break(plan) => {
-                if let Err(why) = self.begin(plan).await {
+                if let Err(why) = self.begin(plan, arguments).await {
                     self.refuse(why).await;
                 }
             }
-            ControlFlow::Continue(Command::Wait { .. }) => {
-                self.settle().await;
-                match self.session.open() {
-                    // Replicas beyond the write quorum may have the writes, too. Nobody asks them.
-                    Ok(open) => self.reply().integer(open.write_quorum as i64 - 1),
-                    Err(why) => self.reply().error(why),
+            ControlFlow::Continue(other) => self.answer(other, has_more).await,
+        }
+    }
+
+    /// Answers a command that is not about keys.
+    async fn answer(&mut self, command: Command, has_more: bool) {
+        self.settle().await;
+        match command {
+            Command::Client(ClientCommand::Reply(mode)) => {
+                self.silence = match mode {
+                    ReplyMode::On => Silence::No,
+                    ReplyMode::Off => Silence::Yes,
+                    ReplyMode::Skip if self.silence == Silence::Yes => Silence::Yes,
+                    ReplyMode::Skip => Silence::ForOne,
+                };
+                if mode == ReplyMode::On {
+                    self.reply().ok();
                 }
             }
-            ControlFlow::Continue(other) => {
-                self.settle().await;
+            Command::Multi => match self.session.open() {
+                Ok(Database::Strong(_)) => {
+                    self.transaction.open();
+                    self.reply().ok();
+                }
+                other => {
+                    self.skips_transaction = has_more;
+                    let why = other.err().unwrap_or_else(|| needs_agreement("a transaction"));
+                    self.reply().error(why);
+                }
+            },
+            other => {
+                if matches!(other, Command::Unwatch | Command::Reset) {
+                    self.transaction = Transaction::default();
+                }
                 self.session.answer(other, &mut self.output).await;
             }
         }
     }
 
     /// Refuses a transaction. A client that sends all of it at once learns at its end that nothing of it was carried out.
-    async fn skip_transaction(&mut self, command: Command, has_more: bool) {
+    async fn skip_transaction(&mut self, command: Command) {
         self.settle().await;
         match command {
             Command::Exec => {
@@ -225,12 +283,8 @@ impl Connection {
                 self.skips_transaction = false;
                 match command {
                     Command::Discard => self.reply().ok(),
-                    other => self.session.answer(other, &mut self.output).await,
+                    other => self.answer(other, false).await,
                 }
-            }
-            Command::Multi | Command::Watch(_) if !self.skips_transaction => {
-                self.skips_transaction = has_more && command == Command::Multi;
-                self.reply().error(needs_agreement("a transaction"));
             }
             _part => self.reply().error("ERR not carried out, because its transaction was refused"),
         }
@@ -240,9 +294,14 @@ impl Connection {
     ///
     /// # Errors
     /// The reply, if nothing was begun.
-    async fn begin(&mut self, plan: Plan) -> Result<(), String> {
-        let open = self.session.open()?;
-        self.session.check_keys(&open, &plan)?;
+    async fn begin(&mut self, plan: Plan, arguments: &[Bytes]) -> Result<(), String> {
+        let database = self.session.open()?;
+        self.session.check_keys(database.id(), &plan)?;
+        let open = match database {
+            Database::Eventual(open) => open,
+            Database::Strong(strong) => return self.run_strong(&strong, plan, arguments).await,
+        };
+        self.session.admit(&open)?;
         if self.owed.len() >= MAX_OWED {
             self.settle().await;
         }
@@ -281,17 +340,36 @@ impl Connection {
             Plan::Steps(steps) => self.take_steps(&open, steps).await?,
             Plan::Walk(Walk::Flush { all: true }) => {
                 self.settle().await;
-                self.flush_all().await?;
+                self.session.flush_all().await?;
                 self.reply().ok();
             }
             Plan::Walk(walk) => {
                 self.settle().await;
-                let sees = |key: &Bytes| self.session.sees(&open, key);
+                let sees = |key: &Bytes| self.session.sees(open.keyspace.id, key);
                 let mut reply = Reply::new(&mut self.output, self.session.protocol());
                 walk.run(&open, &sees, &mut reply).await;
             }
-            Plan::NeedsAgreement(what) => return Err(needs_agreement(what)),
+            Plan::PutAllIfAbsent(_) => return Err(needs_agreement("MSETNX")),
+            Plan::Watch(_) => return Err(needs_agreement("a transaction")),
         }
+        Ok(())
+    }
+
+    /// Carries out a command in a strong keyspace. No reply is owed there, because each command ends before the next one begins.
+    async fn run_strong(
+        &mut self,
+        strong: &Strong,
+        plan: Plan,
+        arguments: &[Bytes],
+    ) -> Result<(), String> {
+        if let Plan::Walk(Walk::Flush { all: true }) = plan {
+            return self.session.flush_all().await.map(|()| self.reply().ok());
+        }
+        let response = self.session.execute_one(strong, arguments.to_vec()).await?;
+        if let Plan::Watch(keys) = plan {
+            self.transaction.watch(&self.session, strong.id(), keys, response.revision)?;
+        }
+        self.output.extend(response.replies);
         Ok(())
     }
 
@@ -321,24 +399,19 @@ impl Connection {
         let target = match &steps {
             Steps::Copy { to, database, .. } => {
                 let target = database.map(|number| self.session.open_database(number));
-                let target = target.unwrap_or_else(|| Ok(open.clone()))?;
-                self.session.check_key(&target, to, Right::Write)?;
+                let target = match target.transpose()? {
+                    None => open.clone(),
+                    Some(Database::Eventual(target)) => target,
+                    Some(Database::Strong(_)) => return Err(format!("ERR {COPY_BETWEEN}")),
+                };
+                self.session.check_key(target.keyspace.id, to, Right::Write)?;
                 target
             }
             Steps::MoveMember { .. } | Steps::StoreSets { .. } | Steps::Rename { .. } => {
                 open.clone()
             }
         };
-        steps.run(open, &target, &mut self.reply()).await;
-        Ok(())
-    }
-
-    async fn flush_all(&mut self) -> Result<(), String> {
-        let all = self.session.all_databases().collect::<Result<Vec<_>, _>>()?;
-        all.iter().try_for_each(|(_, open)| self.session.check_flush(open))?;
-        for (_, open) in all {
-            walk::flush(&open).await.map_err(|failure| told(&failure))?;
-        }
+        steps.run::<Open>(open, &target, &mut self.reply()).await;
         Ok(())
     }
 
@@ -362,14 +435,14 @@ impl Connection {
                     .answer()
                     .await
                     .map(|answer| writes::reply(answer, told, &mut self.reply())),
-                Owed::Writes(waiting, told) => answers(waiting)
+                Owed::Writes(waiting, told) => writes::answers(waiting)
                     .await
                     .map(|answers| writes::reply_to_all(&answers, told, &mut self.reply())),
                 Owed::Read(waiting, question) => {
                     waiting.state().await.map(|state| self.tell_one(&question, state.as_ref()))
                 }
                 Owed::Reads(waiting, comparison) => {
-                    states(waiting).await.map(|states| self.tell_all(&comparison, &states))
+                    reads::states(waiting).await.map(|states| self.tell_all(&comparison, &states))
                 }
             };
             if let Err(failure) = settled {
@@ -409,21 +482,4 @@ fn needs_agreement(what: &str) -> String {
 }
 
 /// The reply to `SET` with `NX` in a database of plain keys.
-const ONLY_SERIAL: &str = "ERR SET with NX needs replicas that agree: use serial keys, which a member serves with --redis-db NUMBER=KEYSPACE:serial";
-
-/// Waits for all answers. All are awaited, also after a failure.
-async fn answers(waiting: Vec<Waiting>) -> Result<Vec<Answer>, Failure> {
-    let mut answers = Vec::with_capacity(waiting.len());
-    for waiting in waiting {
-        answers.push(waiting.answer().await);
-    }
-    answers.into_iter().collect()
-}
-
-async fn states(waiting: Vec<Waiting>) -> Result<Vec<Option<KeyState<Value>>>, Failure> {
-    let mut states = Vec::with_capacity(waiting.len());
-    for waiting in waiting {
-        states.push(waiting.state().await?);
-    }
-    Ok(states)
-}
+const ONLY_SERIAL: &str = "ERR SET with NX needs replicas that agree: use a strong keyspace, or serial keys, which a member serves with --redis-db NUMBER=KEYSPACE:serial";

@@ -1,11 +1,14 @@
 //! Which keyspace a database number means.
 
+use super::strong::Strong;
 use crate::keyspace::admin;
+use crate::keyspace::usage::Usage;
+use crate::router::Router;
 use crate::service::Service;
 use quorate_host::GroupId;
 use quorate_host::eventual::Eventual;
 use quorate_resp::errors::NO_SUCH_DATABASE;
-use quorate_store::{KeyspaceKind, KeyspaceSettings, Keyspaces};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, KeyspaceSettings, Keyspaces};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,12 +30,39 @@ pub struct Databases {
     is_created: bool,
 }
 
+/// The keyspace of a database.
+#[derive(Clone)]
+pub enum Database {
+    Eventual(Arc<Open>),
+    Strong(Arc<Strong>),
+}
+
+impl Database {
+    /// The number of the keyspace in the catalogue.
+    pub fn id(&self) -> u64 {
+        match self {
+            Database::Eventual(open) => open.keyspace.id,
+            Database::Strong(strong) => strong.id(),
+        }
+    }
+
+    /// The number of replicas that have each acknowledged write on disk.
+    pub fn write_quorum(&self) -> usize {
+        match self {
+            Database::Eventual(open) => open.write_quorum,
+            Database::Strong(strong) => strong.write_quorum(),
+        }
+    }
+}
+
 /// An eventual keyspace that a connection uses.
 pub struct Open {
     /// Reads and writes its keys, through the replica of this member or of another one.
     pub replica: Eventual,
-    /// Its number in the catalogue.
-    pub id: u64,
+    /// Its record in the catalogue.
+    pub keyspace: Keyspace,
+    /// Counts and limits its requests.
+    pub usage: Arc<Usage>,
     /// The database has the serial keys of the keyspace.
     pub is_serial: bool,
     /// The number of replicas that have each acknowledged write on disk.
@@ -61,17 +91,31 @@ impl Databases {
         self.names.keys().copied()
     }
 
+    /// The name of the keyspace of a database.
+    pub fn name(&self, number: u32) -> Option<&str> {
+        self.names.get(&number).map(|(name, _)| name.as_str())
+    }
+
     /// Finds the keyspace of a database.
     ///
     /// # Errors
     /// A reply that says why there is none here.
     pub fn open(
         &self,
-        service: &Service,
+        router: &Arc<Router>,
         catalogue: &Keyspaces,
         number: u32,
-    ) -> Result<Arc<Open>, String> {
+    ) -> Result<Database, String> {
         let (name, is_serial) = self.names.get(&number).ok_or(NO_SUCH_DATABASE)?;
+        let strong = |keyspace| match is_serial {
+            true => Err(format!(
+                "ERR database {number} is keyspace {name:?}, which is strong and has no serial keys: remove {SERIAL} from --redis-db"
+            )),
+            false => Ok(Database::Strong(Arc::new(Strong::new(router.clone(), keyspace)))),
+        };
+        if name == DEFAULT_KEYSPACE {
+            return strong(None);
+        }
         let Some(keyspace) = catalogue.find(name) else {
             return Err(match self.is_created {
                 true => {
@@ -86,21 +130,19 @@ impl Databases {
         };
         match keyspace.kind {
             KeyspaceKind::Eventual => {}
-            KeyspaceKind::Strong => {
-                return Err(format!(
-                    "ERR database {number} is keyspace {name:?}, which is strong: Redis clients reach eventual keyspaces"
-                ));
-            }
+            KeyspaceKind::Strong => return strong(Some(keyspace.clone())),
         }
-        let replica = service.host.eventual(GroupId(keyspace.id));
+        let replica = router.services.service.host.eventual(GroupId(keyspace.id));
         let replica =
             replica.ok_or_else(|| format!("LOADING this member opens keyspace {name:?}"))?;
-        let (id, is_serial) = (keyspace.id, *is_serial);
+        let (usage, is_serial) =
+            (router.keyspaces.eventual_usage(catalogue, keyspace.id), *is_serial);
         let (replica, write_quorum) = match is_serial {
             true => (replica.serial(), keyspace.members.len() / 2 + 1),
             false => (replica, keyspace.write_quorum()),
         };
-        Ok(Arc::new(Open { replica, id, is_serial, write_quorum }))
+        let open = Open { replica, keyspace: keyspace.clone(), usage, is_serial, write_quorum };
+        Ok(Database::Eventual(Arc::new(open)))
     }
 }
 

@@ -1,4 +1,4 @@
-//! The Redis protocol over eventual keyspaces.
+//! The Redis protocol over eventual and strong keyspaces.
 //!
 //! | file | contents |
 //! |---|---|
@@ -9,10 +9,14 @@
 //! | `writes.rs`, `reads.rs`, `collections.rs` | commands that one operation on each key carries out, or one read |
 //! | `steps.rs` | commands that read and write one key after the other, such as `RENAME` |
 //! | `walk.rs` | commands about all keys, such as `SCAN` |
+//! | `transaction.rs` | what a connection collects from `WATCH` and `MULTI` to `EXEC` |
+//! | `strong/` | runs plans as transactions of a strong keyspace |
+//! | `audit.rs` | what the audit log records of a command |
 //! | `clients.rs` | the list of connections |
 //! | `rights.rs` | users, passwords and permissions |
 //! | `server.rs` | `INFO`, `CONFIG` and `CLUSTER` |
 
+mod audit;
 mod clients;
 mod collections;
 mod connection;
@@ -23,6 +27,8 @@ mod rights;
 mod server;
 mod session;
 mod steps;
+pub mod strong;
+mod transaction;
 mod walk;
 mod writes;
 

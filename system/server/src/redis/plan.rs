@@ -25,8 +25,10 @@ pub enum Plan {
     Steps(Steps),
     /// A visit to all keys.
     Walk(Walk),
-    /// The command needs replicas that agree.
-    NeedsAgreement(&'static str),
+    /// Writes texts to all keys if none of the keys exists. Only strong keyspaces can do that.
+    PutAllIfAbsent(Vec<(Bytes, Bytes)>),
+    /// Begins to watch keys. Only strong keyspaces can do that.
+    Watch(Vec<Bytes>),
 }
 
 impl Plan {
@@ -58,9 +60,37 @@ impl Plan {
                 operations.iter().try_for_each(|(key, operation)| write(key, operation))
             }
             Plan::Read(key, _) => visit(key, Right::Read),
-            Plan::Reads(keys, _) => keys.iter().try_for_each(|key| visit(key, Right::Read)),
+            Plan::Reads(keys, _) | Plan::Watch(keys) => {
+                keys.iter().try_for_each(|key| visit(key, Right::Read))
+            }
             Plan::Steps(steps) => steps.touches(visit),
-            Plan::Walk(_) | Plan::NeedsAgreement(_) => Ok(()),
+            Plan::PutAllIfAbsent(pairs) => {
+                pairs.iter().try_for_each(|(key, _)| visit(key, Right::Write))
+            }
+            Plan::Walk(_) => Ok(()),
+        }
+    }
+
+    /// The keys and rights of [`Plan::touches`], and the new key of a copy.
+    pub fn all_touches(&self) -> Vec<(Bytes, Right)> {
+        let mut all = Vec::new();
+        // This visit never fails.
+        let _ = self.touches(&mut |key, right| {
+            all.push((key.clone(), right));
+            Ok(())
+        });
+        if let Plan::Steps(Steps::Copy { to, .. }) = self {
+            all.push((to.clone(), Right::Write));
+        }
+        all
+    }
+
+    /// Whether the reply or the new value may depend on the time at which a key expires.
+    pub fn needs_expiry(&self) -> bool {
+        match self {
+            Plan::Read(_, question) => matches!(question, Question::Ttl { .. }),
+            Plan::Reads(..) | Plan::Watch(_) | Plan::Walk(_) => false,
+            Plan::Write(..) | Plan::Writes(..) | Plan::PutAllIfAbsent(_) | Plan::Steps(_) => true,
         }
     }
 }

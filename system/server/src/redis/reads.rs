@@ -3,7 +3,8 @@
 use super::collections::{self, HashQuestion, SetQuestion};
 use super::plan::Plan;
 use bytes::Bytes;
-use quorate_host::eventual::{Kind, Refusal, Value};
+use quorate_host::Failure;
+use quorate_host::eventual::{KeyState, Kind, Refusal, Value, Waiting};
 use quorate_resp::errors::NO_FREQUENCIES;
 use quorate_resp::{Command, Expiry, ObjectCommand, Reply, SetOperation};
 use std::collections::BTreeSet;
@@ -40,6 +41,7 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         Command::Exists(keys) | Command::Touch(keys) => {
             return Break(Plan::Reads(keys, Comparison::Count));
         }
+        Command::Watch(keys) => return Break(Plan::Watch(keys)),
         Command::MGet(keys) => return Break(Plan::Reads(keys, Comparison::Texts)),
         Command::SCombine(how, keys) => return Break(Plan::Reads(keys, Comparison::Combine(how))),
         Command::SInterCard { keys, limit } => {
@@ -59,6 +61,15 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         },
     };
     Break(Plan::Read(key, question))
+}
+
+/// Waits for the states of several keys.
+pub async fn states(waiting: Vec<Waiting>) -> Result<Vec<Option<KeyState<Value>>>, Failure> {
+    let mut states = Vec::with_capacity(waiting.len());
+    for waiting in waiting {
+        states.push(waiting.state().await?);
+    }
+    Ok(states)
 }
 
 /// Answers a question about a key. Nothing is written before an error.
@@ -165,7 +176,7 @@ fn time_left(value: Option<&Value>, now: Duration, absolute: bool, milliseconds:
     let time = if absolute { at } else { at.saturating_sub(now) };
     let millis = time.as_millis() as i64;
     // Redis rounds seconds.
-    if milliseconds { millis } else { (millis + 500) / 1000 }
+    if milliseconds { millis } else { millis.saturating_add(500) / 1000 }
 }
 
 /// The bytes from `start` to `end`, both included. Negative positions count from the end.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 pub const DEFAULT_USER: &[u8] = b"default";
 
 /// All keys.
-const ALL: Span<'_> = Span { key: &[0], end: &[0] };
+pub const ALL: Span<'_> = Span { key: &[0], end: &[0] };
 
 /// Checks a name and a password.
 ///

@@ -2,10 +2,13 @@
 
 use super::Redis;
 use super::clients::Client;
-use super::databases::Open;
+use super::databases::{Database, Open};
 use super::plan::Plan;
 use super::rights::{self, Rights};
+use super::strong::Strong;
 use super::{server, walk};
+use crate::router::Router;
+use crate::service::Service;
 use bytes::{Bytes, BytesMut};
 use quorate_host::eventual::time_of_day;
 use quorate_resp::errors::{
@@ -15,10 +18,13 @@ use quorate_resp::errors::{
 use quorate_resp::{ClientCommand, ClientFilter, Command, Protocol, Reply};
 use quorate_store::touch::Right;
 use quorate_store::{Auth, Keyspaces, MAX_KEY_BYTES};
+use quorate_wire::native::v1::{
+    RedisCommand, RedisExecuteRequest, RedisExecuteResponse, RedisWatch,
+};
 use std::sync::Arc;
 
 /// The error for a key on which the user has no right.
-const NO_RIGHT: &str =
+pub const NO_RIGHT: &str =
     "NOPERM this user has no permissions to access one of the keys used as arguments";
 
 /// The error for a command that needs the role root.
@@ -27,11 +33,14 @@ const NOT_ROOT: &str = "NOPERM this command needs a user with the role root";
 /// The state of a connection.
 pub struct Session {
     redis: Arc<Redis>,
+    router: Arc<Router>,
     client: Arc<Client>,
     protocol: Protocol,
     database: u32,
     /// The keyspace of the database, once it was used.
-    open: Option<Arc<Open>>,
+    open: Option<Database>,
+    /// Requests to that keyspace that its counter lacks. All threads share the counter, so a pipeline adds to it once.
+    uncounted: u64,
     /// The catalogue in which it was found.
     keyspaces: Arc<Keyspaces>,
     users: Arc<Auth>,
@@ -45,14 +54,16 @@ pub struct Session {
 
 impl Session {
     /// A new connection.
-    pub fn new(redis: Arc<Redis>, client: Arc<Client>) -> Session {
+    pub fn new(redis: Arc<Redis>, router: Arc<Router>, client: Arc<Client>) -> Session {
         let catalogue = redis.service.host.catalogue();
         Session {
             redis,
+            router,
             client,
             protocol: Protocol::Resp2,
             database: 0,
             open: None,
+            uncounted: 0,
             keyspaces: catalogue.keyspaces().clone(),
             users: catalogue.auth().clone(),
             user: None,
@@ -60,6 +71,26 @@ impl Session {
             unsure: None,
             is_closing: false,
         }
+    }
+
+    /// The state that the services of the member share.
+    pub fn service(&self) -> &Service {
+        &self.redis.service
+    }
+
+    /// The user, while access control is on.
+    pub fn user(&self) -> Option<&Bytes> {
+        self.user.as_ref().filter(|_| self.rights.is_some())
+    }
+
+    /// Whether the client may manage the member.
+    pub fn is_root(&self) -> bool {
+        self.is_authenticated() && self.rights.as_ref().is_none_or(Rights::is_root)
+    }
+
+    /// The name of the keyspace of the database.
+    pub fn keyspace_name(&self) -> Option<&str> {
+        self.redis.databases.name(self.database)
     }
 
     /// The version of the protocol.
@@ -124,7 +155,7 @@ impl Session {
     ///
     /// # Errors
     /// A reply that says why there is none here.
-    pub fn open(&mut self) -> Result<Arc<Open>, String> {
+    pub fn open(&mut self) -> Result<Database, String> {
         if let Some(open) = &self.open {
             return Ok(open.clone());
         }
@@ -137,27 +168,96 @@ impl Session {
     ///
     /// # Errors
     /// A reply that says why there is none here.
-    pub fn open_database(&self, number: u32) -> Result<Arc<Open>, String> {
-        self.redis.databases.open(&self.redis.service, &self.keyspaces, number)
+    pub fn open_database(&self, number: u32) -> Result<Database, String> {
+        self.redis.databases.open(&self.router, &self.keyspaces, number)
+    }
+
+    /// Counts a request to the eventual keyspace of the database.
+    ///
+    /// # Errors
+    /// A reply: the keyspace takes no more requests at the moment.
+    pub fn admit(&mut self, open: &Open) -> Result<(), String> {
+        if open.keyspace.settings.max_requests == 0 {
+            self.uncounted += 1;
+            return Ok(());
+        }
+        let admitted = open.usage.admit(&open.keyspace);
+        admitted.map_err(|why| format!("ERR {}", why.message().trim_start_matches("quorate: ")))
+    }
+
+    /// Adds the admitted requests to the counter of the keyspace.
+    pub fn publish_count(&mut self) {
+        if let Some(Database::Eventual(open)) = &self.open {
+            open.usage.requests.add(std::mem::take(&mut self.uncounted));
+        }
+    }
+
+    /// Runs commands as one transaction of a strong keyspace.
+    ///
+    /// # Errors
+    /// The reply.
+    pub async fn execute(
+        &self,
+        strong: &Strong,
+        commands: Vec<RedisCommand>,
+        watches: Vec<RedisWatch>,
+    ) -> Result<RedisExecuteResponse, String> {
+        let (resp3, database) = (self.protocol == Protocol::Resp3, self.database);
+        let request =
+            RedisExecuteRequest { commands, watches, resp3, database, ..Default::default() };
+        // The future is large, and would slow down the commands of eventual keyspaces.
+        Box::pin(strong.execute(self.user(), request)).await
+    }
+
+    /// Runs one command in a strong keyspace.
+    ///
+    /// # Errors
+    /// The reply.
+    pub async fn execute_one(
+        &self,
+        strong: &Strong,
+        arguments: Vec<Bytes>,
+    ) -> Result<RedisExecuteResponse, String> {
+        self.execute(strong, vec![RedisCommand { arguments }], Vec::new()).await
+    }
+
+    /// Deletes the keys of all databases, one database after the other.
+    ///
+    /// # Errors
+    /// The reply.
+    pub async fn flush_all(&self) -> Result<(), String> {
+        let all = self.all_databases().collect::<Result<Vec<_>, _>>()?;
+        all.iter().try_for_each(|(_, database)| self.check_flush(database.id()))?;
+        for (_, database) in all {
+            match database {
+                Database::Eventual(open) => {
+                    walk::flush(&open).await.map_err(|failure| super::told(&failure))?;
+                }
+                Database::Strong(strong) => {
+                    self.execute_one(&strong, vec!["FLUSHDB".into()]).await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Checks the keys of a command.
     ///
     /// # Errors
     /// A reply: a key is too long, or the user has no right on it.
-    pub fn check_keys(&self, open: &Open, plan: &Plan) -> Result<(), String> {
+    pub fn check_keys(&self, keyspace: u64, plan: &Plan) -> Result<(), String> {
         if let Plan::Walk(walk::Walk::Flush { .. }) = plan {
-            return self.check_flush(open);
+            return self.check_flush(keyspace);
         }
-        plan.touches(&mut |key, right| self.check_key(open, key, right))
+        plan.touches(&mut |key, right| self.check_key(keyspace, key, right))
     }
 
     /// Checks that the client may delete all keys of a keyspace.
     ///
     /// # Errors
     /// A reply: the user has no right on some of them.
-    pub fn check_flush(&self, open: &Open) -> Result<(), String> {
-        let is_allowed = self.rights.as_ref().is_none_or(|rights| rights.may_write_all(open.id));
+    pub fn check_flush(&self, keyspace: u64) -> Result<(), String> {
+        let is_allowed = self.rights.as_ref().is_none_or(|rights| rights.may_write_all(keyspace));
         if is_allowed { Ok(()) } else { Err(NO_RIGHT.to_owned()) }
     }
 
@@ -165,30 +265,32 @@ impl Session {
     ///
     /// # Errors
     /// A reply: the key is too long, or the user has no right on it.
-    pub fn check_key(&self, open: &Open, key: &Bytes, right: Right) -> Result<(), String> {
+    pub fn check_key(&self, keyspace: u64, key: &Bytes, right: Right) -> Result<(), String> {
         if key.len() > MAX_KEY_BYTES {
             let length = key.len();
             return Err(format!(
                 "ERR the key has {length} bytes: at most {MAX_KEY_BYTES} are possible"
             ));
         }
-        let is_allowed = self.rights.as_ref().is_none_or(|rights| rights.has(open.id, key, right));
+        let is_allowed = self.rights.as_ref().is_none_or(|rights| rights.has(keyspace, key, right));
         if is_allowed { Ok(()) } else { Err(NO_RIGHT.to_owned()) }
     }
 
     /// Whether the client may know that a key exists.
-    pub fn sees(&self, open: &Open, key: &Bytes) -> bool {
-        self.rights.as_ref().is_none_or(|rights| rights.has(open.id, key, Right::Read))
+    pub fn sees(&self, keyspace: u64, key: &Bytes) -> bool {
+        self.rights.as_ref().is_none_or(|rights| rights.has(keyspace, key, Right::Read))
     }
 
     /// The keyspaces of all databases, or why this member cannot serve them.
-    pub fn all_databases(&self) -> impl Iterator<Item = Result<(u32, Arc<Open>), String>> {
+    pub fn all_databases(&self) -> impl Iterator<Item = Result<(u32, Database), String>> {
         let numbers = self.redis.databases.numbers();
         numbers.map(move |number| Ok((number, self.open_database(number)?)))
     }
 
     /// Answers a command about the connection or the server.
     pub async fn answer(&mut self, command: Command, output: &mut BytesMut) {
+        // The command may choose another database.
+        self.publish_count();
         let mut reply = Reply::new(output, self.protocol);
         match command {
             Command::Hello { protocol, auth, name } => {
@@ -241,6 +343,11 @@ impl Session {
                 reply.bulk(now.as_secs().to_string());
                 reply.bulk(now.subsec_micros().to_string());
             }
+            Command::Wait { .. } => match self.open() {
+                // Replicas beyond the write quorum may have the writes, too. Nobody asks them.
+                Ok(database) => reply.integer(database.write_quorum() as i64 - 1),
+                Err(why) => reply.error(why),
+            },
             Command::Exec => reply.error(EXEC_WITHOUT_MULTI),
             Command::Discard => reply.error(DISCARD_WITHOUT_MULTI),
             Command::Absent(absent) => reply.error(absent.to_string()),
@@ -285,17 +392,27 @@ impl Session {
     async fn count_keys(&self, sections: &[Bytes]) -> Vec<(u32, i64)> {
         let mut counts = Vec::new();
         if server::asks_for_keys(sections) {
-            for (number, open) in self.all_databases().flatten() {
-                let count = walk::count(&open, &|key| self.sees(&open, key)).await;
-                counts.extend(count.ok().map(|count| (number, count)));
+            for (number, database) in self.all_databases().flatten() {
+                let count = match &database {
+                    Database::Eventual(open) => {
+                        walk::count(open, &|key| self.sees(database.id(), key)).await.ok()
+                    }
+                    Database::Strong(strong) => self.count_strong_keys(strong).await,
+                };
+                counts.extend(count.map(|count| (number, count)));
             }
         }
         counts
     }
 
+    async fn count_strong_keys(&self, strong: &Strong) -> Option<i64> {
+        let reply = self.execute_one(strong, vec!["DBSIZE".into()]).await.ok()?.replies.pop()?;
+        str::from_utf8(&reply).ok()?.strip_prefix(':')?.trim_end().parse().ok()
+    }
+
     fn client(&mut self, command: ClientCommand, reply: &mut Reply<'_>) {
         let copy = |text: Bytes| Bytes::copy_from_slice(&text);
-        let is_root = self.rights.as_ref().is_none_or(Rights::is_root);
+        let is_root = self.is_root();
         match command {
             ClientCommand::Id => reply.integer(self.client.number),
             ClientCommand::GetName => {

@@ -1,6 +1,6 @@
 //! Commands that read and write several keys, one after the other.
 //!
-//! They are not atomic: other clients may see and change the keys in between. Each command writes the new place before it clears the old one, so
+//! In an eventual keyspace they are not atomic: other clients may see and change the keys in between. Each command writes the new place before it clears the old one, so
 //! a failure in the middle leaves data twice and loses none.
 
 use super::databases::Open;
@@ -16,6 +16,7 @@ use quorate_resp::{Command, Reply, SetOperation};
 use quorate_store::touch::Right;
 use std::borrow::Cow;
 use std::ops::ControlFlow::{self, Break, Continue};
+use std::time::Duration;
 
 /// A command that reads and writes several keys.
 pub enum Steps {
@@ -45,7 +46,7 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
 }
 
 /// Why a command ends without its answer: the text of the error.
-struct Ended(String);
+pub struct Ended(String);
 
 impl From<Failure> for Ended {
     fn from(failure: Failure) -> Ended {
@@ -90,7 +91,7 @@ impl Steps {
     }
 
     /// Carries out the command. `target` is the keyspace of [`Steps::Copy`]'s new key.
-    pub async fn run(self, open: &Open, target: &Open, reply: &mut Reply<'_>) {
+    pub async fn run<K: Keys>(self, open: &K, target: &K, reply: &mut Reply<'_>) {
         let done = match self {
             Steps::MoveMember { from, to, member } => {
                 move_member(open, &from, &to, member).await.map(|moved| Some(moved.into()))
@@ -114,36 +115,69 @@ impl Steps {
     }
 }
 
-/// Reads keys at the same time.
-async fn read(open: &Open, keys: &[&Bytes]) -> Result<Vec<Option<KeyState<Value>>>, Failure> {
-    let mut states = Vec::with_capacity(keys.len());
-    let begun: Vec<_> =
-        keys.iter().map(|key| open.replica.begin_read(key, None)).collect::<Result<_, _>>()?;
-    for (key, waiting) in keys.iter().zip(begun) {
-        states.push(match waiting {
-            Some(waiting) => waiting.state().await?,
-            None => open.replica.local(key)?,
-        });
-    }
-    Ok(states)
+/// The keys on which the steps run: those of an eventual keyspace, or the draft of a transaction.
+pub trait Keys: Sync {
+    /// The time of day by which values expire.
+    fn now(&self) -> Duration;
+
+    /// Whether both belong to one keyspace.
+    fn is_same(&self, other: &Self) -> bool;
+
+    /// Reads keys at the same time.
+    fn read(
+        &self,
+        keys: &[&Bytes],
+    ) -> impl Future<Output = Result<Vec<Option<KeyState<Value>>>, Ended>> + Send;
+
+    /// Performs operations in this order.
+    fn write(
+        &self,
+        key: &Bytes,
+        operations: Vec<Operation>,
+    ) -> impl Future<Output = Result<(), Ended>> + Send;
 }
 
-/// Performs operations in this order, and returns the last answer.
-async fn write(open: &Open, key: &Bytes, operations: Vec<Operation>) -> Result<Answer, Ended> {
-    let begin = |operation| open.replica.begin_update(key, operation, (None, None));
-    let begun: Vec<_> = operations.into_iter().map(begin).collect::<Result<_, _>>()?;
-    let mut last = Answer::Done(false);
-    for waiting in begun {
-        last = waiting.answer().await?;
-        if let Answer::Refused(refusal) = last {
-            return Err(refusal.into());
+impl Keys for Open {
+    fn now(&self) -> Duration {
+        time_of_day()
+    }
+
+    fn is_same(&self, other: &Open) -> bool {
+        self.keyspace.id == other.keyspace.id
+    }
+
+    async fn read(&self, keys: &[&Bytes]) -> Result<Vec<Option<KeyState<Value>>>, Ended> {
+        let mut states = Vec::with_capacity(keys.len());
+        let begun: Vec<_> =
+            keys.iter().map(|key| self.replica.begin_read(key, None)).collect::<Result<_, _>>()?;
+        for (key, waiting) in keys.iter().zip(begun) {
+            states.push(match waiting {
+                Some(waiting) => waiting.state().await?,
+                None => self.replica.local(key)?,
+            });
         }
+        Ok(states)
     }
-    Ok(last)
+
+    async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<(), Ended> {
+        let begin = |operation| self.replica.begin_update(key, operation, (None, None));
+        let begun: Vec<_> = operations.into_iter().map(begin).collect::<Result<_, _>>()?;
+        for waiting in begun {
+            if let Answer::Refused(refusal) = waiting.answer().await? {
+                return Err(refusal.into());
+            }
+        }
+        Ok(())
+    }
 }
 
-async fn move_member(open: &Open, from: &Bytes, to: &Bytes, member: Bytes) -> Result<bool, Ended> {
-    let (states, now) = (read(open, &[from, to]).await?, time_of_day());
+async fn move_member(
+    open: &impl Keys,
+    from: &Bytes,
+    to: &Bytes,
+    member: Bytes,
+) -> Result<bool, Ended> {
+    let (states, now) = (open.read(&[from, to]).await?, open.now());
     let value = |at: usize| states[at].as_ref().and_then(|state| state.value(now));
     let Some(source) = value(0).filter(|value| value.kind(now).is_some()) else { return Ok(false) };
     let has_member = source.has_member(now, &member)?;
@@ -151,21 +185,21 @@ async fn move_member(open: &Open, from: &Bytes, to: &Bytes, member: Bytes) -> Re
         target.has_member(now, &member)?;
     }
     if has_member && from != to {
-        write(open, to, vec![Operation::AddMembers(vec![member.clone()])]).await?;
-        write(open, from, vec![Operation::RemoveMembers(vec![member])]).await?;
+        open.write(to, vec![Operation::AddMembers(vec![member.clone()])]).await?;
+        open.write(from, vec![Operation::RemoveMembers(vec![member])]).await?;
     }
     Ok(has_member)
 }
 
 async fn store_sets(
-    open: &Open,
+    open: &impl Keys,
     how: SetOperation,
     to: &Bytes,
     keys: &[Bytes],
 ) -> Result<usize, Ended> {
-    let states = read(open, &keys.iter().collect::<Vec<_>>()).await?;
+    let states = open.read(&keys.iter().collect::<Vec<_>>()).await?;
     let members: Vec<Bytes> = {
-        let now = time_of_day();
+        let now = open.now();
         let values = states.iter().map(|state| state.as_ref()?.value(now));
         let values: Vec<Option<Cow<'_, Value>>> = values.collect();
         let values: Vec<Option<&Value>> = values.iter().map(Option::as_deref).collect();
@@ -176,13 +210,12 @@ async fn store_sets(
     if count > 0 {
         operations.push(Operation::AddMembers(members));
     }
-    write(open, to, operations).await?;
+    open.write(to, operations).await?;
     Ok(count)
 }
 
 /// The operations that give a key a copy of a value. `None` if the value is absent.
-fn copies(value: &Value) -> Result<Option<Vec<Operation>>, Refusal> {
-    let now = time_of_day();
+fn copies(value: &Value, now: Duration) -> Result<Option<Vec<Operation>>, Refusal> {
     let Some(kind) = value.kind(now) else { return Ok(None) };
     let expiry = value.expiry(now);
     let add = match kind {
@@ -200,44 +233,53 @@ fn copies(value: &Value) -> Result<Option<Vec<Operation>>, Refusal> {
     Ok(Some([Operation::Delete, add].into_iter().chain(expire).collect()))
 }
 
-async fn rename(open: &Open, from: &Bytes, to: &Bytes, if_absent: bool) -> Result<bool, Ended> {
-    let states = read(open, &[from, to]).await?;
-    let Some(operations) = copies_of(&states[0])? else { return Err(NO_SUCH_KEY.into()) };
-    if if_absent && exists(&states[1]) {
+async fn rename(
+    open: &impl Keys,
+    from: &Bytes,
+    to: &Bytes,
+    if_absent: bool,
+) -> Result<bool, Ended> {
+    let states = open.read(&[from, to]).await?;
+    let Some(operations) = copies_of(&states[0], open.now())? else {
+        return Err(NO_SUCH_KEY.into());
+    };
+    if if_absent && exists(&states[1], open.now()) {
         return Ok(false);
     }
     if from != to {
-        write(open, to, operations).await?;
-        write(open, from, vec![Operation::Delete]).await?;
+        open.write(to, operations).await?;
+        open.write(from, vec![Operation::Delete]).await?;
     }
     Ok(true)
 }
 
-async fn copy(
-    open: &Open,
-    target: &Open,
+async fn copy<K: Keys>(
+    open: &K,
+    target: &K,
     (from, to): (&Bytes, &Bytes),
     replace: bool,
 ) -> Result<bool, Ended> {
-    if from == to && open.id == target.id {
+    if from == to && open.is_same(target) {
         return Err(SAME_KEY.into());
     }
-    let found = read(open, &[from]).await?;
-    let Some(operations) = copies_of(&found[0])? else { return Ok(false) };
-    if !replace && exists(&read(target, &[to]).await?[0]) {
+    let found = open.read(&[from]).await?;
+    let Some(operations) = copies_of(&found[0], open.now())? else { return Ok(false) };
+    if !replace && exists(&target.read(&[to]).await?[0], target.now()) {
         return Ok(false);
     }
-    write(target, to, operations).await?;
+    target.write(to, operations).await?;
     Ok(true)
 }
 
-fn copies_of(state: &Option<KeyState<Value>>) -> Result<Option<Vec<Operation>>, Refusal> {
-    let value = state.as_ref().and_then(|state| state.value(time_of_day()));
-    value.map_or(Ok(None), |value| copies(&value))
+fn copies_of(
+    state: &Option<KeyState<Value>>,
+    now: Duration,
+) -> Result<Option<Vec<Operation>>, Refusal> {
+    let value = state.as_ref().and_then(|state| state.value(now));
+    value.map_or(Ok(None), |value| copies(&value, now))
 }
 
-fn exists(state: &Option<KeyState<Value>>) -> bool {
-    let now = time_of_day();
+fn exists(state: &Option<KeyState<Value>>, now: Duration) -> bool {
     let value = state.as_ref().and_then(|state| state.value(now));
     value.is_some_and(|value| value.kind(now).is_some())
 }

@@ -2,7 +2,8 @@
 
 use super::plan::Plan;
 use bytes::Bytes;
-use quorate_host::eventual::{Answer, ExpireIf, Expiry, OnlyIf, Operation, time_of_day};
+use quorate_host::Failure;
+use quorate_host::eventual::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Waiting, time_of_day};
 use quorate_resp::{Command, Deadline, ExpiryCondition, Reply, SetCondition};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
@@ -69,7 +70,7 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
             let (expiry, only_if) = (Expiry::Never, OnlyIf::Absent);
             (key, Operation::Put { text, expiry, only_if, returns_old: false })
         }
-        Command::MSetNx(_) => return Break(Plan::NeedsAgreement("MSETNX")),
+        Command::MSetNx(pairs) => return Break(Plan::PutAllIfAbsent(pairs)),
         Command::Del(keys) | Command::Unlink(keys) => {
             let operations = keys.into_iter().map(|key| (key, Operation::Delete));
             return Break(Plan::Writes(operations.collect(), Told::Count));
@@ -121,6 +122,15 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         other => return Continue(other),
     };
     Break(Plan::Write(key, operation, Told::Answer))
+}
+
+/// Waits for all answers. All are awaited, also after a failure.
+pub async fn answers(waiting: Vec<Waiting>) -> Result<Vec<Answer>, Failure> {
+    let mut answers = Vec::with_capacity(waiting.len());
+    for waiting in waiting {
+        answers.push(waiting.answer().await);
+    }
+    answers.into_iter().collect()
 }
 
 /// Tells the client the answer of an operation.

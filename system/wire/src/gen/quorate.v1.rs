@@ -3219,3 +3219,346 @@ pub mod placement_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// A Redis command.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedisCommand {
+    /// The name of the command, and its arguments.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub arguments: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// A key that must not have changed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedisWatch {
+    /// The key.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    /// The revision of the response to the WATCH command.
+    #[prost(int64, tag = "2")]
+    pub revision: i64,
+}
+/// A transaction.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RedisExecuteRequest {
+    /// Commands that name their keys, or a single command about all keys.
+    #[prost(message, repeated, tag = "1")]
+    pub commands: ::prost::alloc::vec::Vec<RedisCommand>,
+    /// No command runs if one of these keys has changed.
+    #[prost(message, repeated, tag = "2")]
+    pub watches: ::prost::alloc::vec::Vec<RedisWatch>,
+    /// The replies are in RESP 3 instead of RESP 2.
+    #[prost(bool, tag = "3")]
+    pub resp3: bool,
+    /// The number by which COPY may name the keyspace.
+    #[prost(uint32, tag = "4")]
+    pub database: u32,
+    /// After a conflict with another write, a follower names the leader instead of trying again.
+    #[prost(bool, tag = "5")]
+    pub may_redirect: bool,
+}
+/// The result of a transaction.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedisExecuteResponse {
+    /// The encoded reply to each command.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub replies: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// A watched key has changed. There are no replies.
+    #[prost(bool, tag = "2")]
+    pub aborted: bool,
+    /// The revision of the keyspace after the transaction.
+    #[prost(int64, tag = "3")]
+    pub revision: i64,
+    /// If not 0, no command has run: send the request to the member with this id.
+    #[prost(uint64, tag = "4")]
+    pub redirect: u64,
+}
+/// Generated client implementations.
+pub mod redis_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// A member passes the commands of its Redis clients on with this service: to a replica of the keyspace if the member has none, and to the
+    /// leader if several members write one key.
+    #[derive(Debug, Clone)]
+    pub struct RedisClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> RedisClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> RedisClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            RedisClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Runs commands as one transaction, in the keyspace that the metadata name.
+        pub async fn execute(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RedisExecuteRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RedisExecuteResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Redis/Execute");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Redis", "Execute"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod redis_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with RedisServer.
+    #[async_trait]
+    pub trait Redis: std::marker::Send + std::marker::Sync + 'static {
+        /// Runs commands as one transaction, in the keyspace that the metadata name.
+        async fn execute(
+            &self,
+            request: tonic::Request<super::RedisExecuteRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::RedisExecuteResponse>,
+            tonic::Status,
+        >;
+    }
+    /// A member passes the commands of its Redis clients on with this service: to a replica of the keyspace if the member has none, and to the
+    /// leader if several members write one key.
+    #[derive(Debug)]
+    pub struct RedisServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> RedisServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for RedisServer<T>
+    where
+        T: Redis,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Redis/Execute" => {
+                    #[allow(non_camel_case_types)]
+                    struct ExecuteSvc<T: Redis>(pub Arc<T>);
+                    impl<
+                        T: Redis,
+                    > tonic::server::UnaryService<super::RedisExecuteRequest>
+                    for ExecuteSvc<T> {
+                        type Response = super::RedisExecuteResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RedisExecuteRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Redis>::execute(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ExecuteSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for RedisServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Redis";
+    impl<T> tonic::server::NamedService for RedisServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}

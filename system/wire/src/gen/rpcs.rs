@@ -137,11 +137,13 @@ pub enum Rpc {
     PlacementSet,
     /// `/quorate.v1.Placement/List`
     PlacementList,
+    /// `/quorate.v1.Redis/Execute`
+    RedisExecute,
 }
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 68] = [
+    pub const ALL: [Rpc; 69] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -210,6 +212,7 @@ impl Rpc {
         Rpc::KeyspaceSync,
         Rpc::PlacementSet,
         Rpc::PlacementList,
+        Rpc::RedisExecute,
     ];
 
     /// The call under a path.
@@ -283,6 +286,7 @@ impl Rpc {
             "/quorate.v1.Keyspace/Sync" => Some(Rpc::KeyspaceSync),
             "/quorate.v1.Placement/Set" => Some(Rpc::PlacementSet),
             "/quorate.v1.Placement/List" => Some(Rpc::PlacementList),
+            "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             _ => None,
         }
     }
@@ -358,6 +362,7 @@ impl Rpc {
             Rpc::KeyspaceSync => "/quorate.v1.Keyspace/Sync",
             Rpc::PlacementSet => "/quorate.v1.Placement/Set",
             Rpc::PlacementList => "/quorate.v1.Placement/List",
+            Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
         }
     }
 }

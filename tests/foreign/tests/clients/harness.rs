@@ -55,12 +55,12 @@ impl Cluster {
         Cluster::start_with(&["--auth-token-ttl=6", "--bcrypt-cost=4"])
     }
 
-    /// Three members with a Redis port. `databases` are the keyspaces of the databases, which are created.
+    /// Three members with a Redis port. `databases` are the keyspaces of the databases. All but `default`, which is strong, are created as eventual ones.
     pub fn with_redis(databases: &[(u32, &str)]) -> Cluster {
         let named = databases.iter().map(|(number, name)| format!("{number}={name}"));
         let named = format!("--redis-db={}", named.collect::<Vec<_>>().join(","));
         let cluster = Cluster::start_with(&["--listen-redis-urls=redis://127.0.0.1:0", &named]);
-        for (_, name) in databases {
+        for (_, name) in databases.iter().filter(|(_, name)| *name != "default") {
             let mut create = Command::new(quorate());
             create.args(["keyspace", "create", name, "--kind", "eventual", "--endpoints"]);
             let output = create.arg(&cluster.members[0].endpoint).output().expect("run quorate");

@@ -1,5 +1,5 @@
-//! Redis clients against the Redis port: redis-py's own tests (the list in redis/claimed.txt), `redis-cli`, `redis-benchmark`, and the npm packages `ioredis`
-//! and `redis` (node/redis.mjs).
+//! Redis clients against the Redis port: redis-py's own tests (the lists in redis/), `redis-cli`, `redis-benchmark`, the npm packages `ioredis`
+//! and `redis` (node/redis.mjs), and Jedis (java/JedisCheck.java).
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -8,11 +8,14 @@ use std::time::Duration;
 use crate::harness::Cluster;
 use crate::tools::{finish, finish_within, skip, texts};
 
-/// How long pip may take for the packages.
+/// How long pip or Maven may take for the packages.
 const FETCH_LIMIT: Duration = Duration::from_secs(300);
 
 /// The tests of redis-py choose some databases by their numbers.
 const DATABASES: [(u32, &str); 5] = [(0, "zero"), (1, "one"), (2, "two"), (5, "five"), (9, "nine")];
+
+/// An eventual database and a strong one.
+const BOTH: [(u32, &str); 2] = [(0, "zero"), (1, "default")];
 
 fn has(tool: &str) -> bool {
     Command::new(tool).arg("--version").output().is_ok_and(|output| output.status.success())
@@ -64,10 +67,29 @@ fn redis_py_passes_its_own_tests() {
         Ok(place) => place,
         Err(why) => return skip("python3", &why),
     };
-    let list = include_str!("../../redis/claimed.txt");
-    let names = list.lines().map(|line| line.split('#').next().unwrap_or_default());
-    let names: Vec<_> = names.flat_map(str::split_whitespace).collect();
-    let cluster = Cluster::with_redis(&DATABASES);
+    let common = names(include_str!("../../redis/claimed.txt"), "tests/test_commands.py::");
+    let mut strong = names(include_str!("../../redis/claimed-strong.txt"), "tests/");
+    // COPY does not leave a strong database.
+    strong.extend(
+        common.iter().filter(|name| !name.ends_with("test_copy_to_another_database")).cloned(),
+    );
+    let mut databases = DATABASES;
+    databases[0].1 = "default";
+    std::thread::scope(|scope| {
+        scope.spawn(|| pytest(&place, &DATABASES, &common));
+        pytest(&place, &databases, &strong);
+    });
+}
+
+/// The names in a list of tests, each after a prefix.
+fn names(list: &str, prefix: &str) -> Vec<String> {
+    let lines = list.lines().map(|line| line.split('#').next().unwrap_or_default());
+    lines.flat_map(str::split_whitespace).map(|name| format!("{prefix}{name}")).collect()
+}
+
+/// Runs tests of redis-py in database 0 of a new cluster.
+fn pytest(place: &Path, databases: &[(u32, &str)], names: &[String]) {
+    let cluster = Cluster::with_redis(databases);
     let address = &cluster.redis_endpoints()[0];
     for protocol in ["2", "3"] {
         let mut pytest = Command::new("python3");
@@ -78,7 +100,7 @@ fn redis_py_passes_its_own_tests() {
         {
             pytest.arg(format!("{flag}={scheme}://{address}/0"));
         }
-        pytest.args(names.iter().map(|name| format!("tests/test_commands.py::{name}")));
+        pytest.args(names);
         pytest.current_dir(place.join("source")).env("PYTHONPATH", place.join("tools"));
         let (passes, stdout, stderr) = run(pytest);
         let last = stdout.lines().last().unwrap_or_default();
@@ -94,7 +116,7 @@ fn tools_of_redis_work() {
     if !has("redis-cli") || !has("redis-benchmark") {
         return skip("redis-tools", "no redis-cli or redis-benchmark on the PATH");
     }
-    let cluster = Cluster::with_redis(&DATABASES[..1]);
+    let cluster = Cluster::with_redis(&BOTH);
     let addresses = cluster.redis_endpoints();
     let port = |member: usize| addresses[member].rsplit(':').next().expect("a port").to_owned();
     for (member, words, expected) in [
@@ -104,24 +126,56 @@ fn tools_of_redis_work() {
         (0, &["-3", "hset", "h", "a", "1"], "1\n"),
         (1, &["-3", "hgetall", "h"], "a 1\n"),
         (0, &["--scan", "--pattern", "c*"], "city\n"),
+        (1, &["-n", "1", "set", "lock", "me", "nx", "ex", "900"], "OK\n"),
+        (2, &["-n", "1", "setnx", "lock", "you"], "0\n"),
     ] {
         let mut cli = Command::new("redis-cli");
         cli.args(["-p", &port(member)]).args(words);
         let (_, stdout, stderr) = run(cli);
         assert_eq!(stdout, expected, "{words:?}: {stderr}");
     }
-    let mut benchmark = Command::new("redis-benchmark");
-    benchmark.args(["-p", &port(0), "-t", "set,get,incr", "-n", "2000", "-c", "20", "--csv"]);
-    let (ends_well, stdout, stderr) = run(benchmark);
-    let measured = |test: &str| stdout.contains(&format!("\"{test}\",\""));
-    let is_whole = ["SET", "GET", "INCR"].into_iter().all(measured);
-    assert!(ends_well && is_whole, "{stdout}{stderr}");
+    for (database, requests) in [("0", "2000"), ("1", "200")] {
+        let mut benchmark = Command::new("redis-benchmark");
+        benchmark.args(["-p", &port(0), "-t", "set,get,incr", "-n", requests, "-c", "20", "--csv"]);
+        benchmark.args(["--dbnum", database]);
+        let (ends_well, stdout, stderr) = run(benchmark);
+        let measured = |test: &str| stdout.contains(&format!("\"{test}\",\""));
+        let is_whole = ["SET", "GET", "INCR"].into_iter().all(measured);
+        assert!(ends_well && is_whole, "{stdout}{stderr}");
+    }
+}
+
+#[test]
+fn jedis_works() {
+    if !has("javac") || !has("mvn") {
+        return skip("java", "no javac or mvn on the PATH");
+    }
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("java");
+    let jars = Path::new(env!("CARGO_TARGET_TMPDIR")).join("jedis-classpath");
+    let mut maven = Command::new("mvn");
+    maven.args([
+        "-q",
+        "-B",
+        "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
+    ]);
+    maven.arg(format!("-Dmdep.outputFile={}", jars.display())).current_dir(&sources);
+    maven.stdout(Stdio::piped()).stderr(Stdio::piped());
+    match finish_within(FETCH_LIMIT, maven, "") {
+        Some(output) if output.status.success() => {}
+        output => return skip("java", &format!("Maven cannot get Jedis: {output:?}")),
+    }
+    let cluster = Cluster::with_redis(&BOTH);
+    let mut java = Command::new("java");
+    java.arg("-cp").arg(std::fs::read_to_string(jars).expect("Maven has written the class path"));
+    java.arg(sources.join("JedisCheck.java")).arg(&cluster.redis_endpoints()[0]);
+    let (passes, stdout, stderr) = run(java);
+    assert!(passes && stdout == "ok jedis\n", "{stdout}{stderr}");
 }
 
 #[test]
 fn npm_clients_work() {
     let Some(etcd3) = crate::node_etcd3::program() else { return };
-    let cluster = Cluster::with_redis(&DATABASES[..1]);
+    let cluster = Cluster::with_redis(&BOTH);
     let mut node = Command::new("node");
     node.arg(etcd3.with_file_name("redis.mjs")).arg(&cluster.redis_endpoints()[0]);
     let (passes, stdout, stderr) = run(node);

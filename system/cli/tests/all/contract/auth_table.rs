@@ -53,6 +53,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         | Rpc::MaintenanceStatus => Takes::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
+        Rpc::RedisExecute => Takes::Rights,
         Rpc::KvRange
         | Rpc::KvRangeStream
         | Rpc::KvPut
@@ -154,6 +155,7 @@ async fn kv(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::KvTxn => client.txn(always([put("t/k", "v").op()])).await.map(drop),
         Rpc::KvCompact => client.compact(1, false).await.map(drop),
         Rpc::WatchWatch => watch(client).await,
+        Rpc::RedisExecute => crate::redis::execute(client, "GET t/k").await.map(drop),
         other => cluster(client, other).await,
     }
 }
@@ -400,6 +402,7 @@ fn of_etcd(rpc: Rpc, expected: Option<(Code, &'static str)>) -> Option<(Code, &'
         | Rpc::DataBatch
         | Rpc::DataTransact
         | Rpc::DataWatch
+        | Rpc::RedisExecute
         | Rpc::GuardSet
         | Rpc::GuardRemove
         | Rpc::GuardList

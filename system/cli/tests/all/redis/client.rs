@@ -19,7 +19,7 @@ pub struct Redis(BufReader<TcpStream>);
 pub fn address(cluster: &Cluster, member: usize) -> String {
     let log = cluster.log(member);
     let (_, after) =
-        log.split_once("(--listen-redis-urls): the system chose ").expect("an address");
+        log.rsplit_once("(--listen-redis-urls): the system chose ").expect("an address");
     let is_part = |c: char| c.is_ascii_digit() || ".:".contains(c);
     after.chars().take_while(|c| is_part(*c)).collect()
 }
@@ -36,7 +36,12 @@ impl Redis {
     /// Connects to a member, and waits until it serves database 0.
     pub fn ready(cluster: &Cluster, member: usize) -> Redis {
         let (mut redis, begun) = (Redis::connect(cluster, member), Instant::now());
-        while redis.ask("GET a").starts_with("-LOADING") {
+        let is_early = |reply: String| {
+            ["-LOADING", "-TRYAGAIN", "which does not exist"]
+                .iter()
+                .any(|word| reply.contains(word))
+        };
+        while is_early(redis.ask("GET a")) {
             assert!(begun.elapsed() < LIMIT, "{}", redis.ask("GET a"));
             std::thread::sleep(Duration::from_millis(20));
         }

@@ -5,7 +5,7 @@ use crate::support::cluster::Cluster;
 
 /// Sends each line and compares the reply.
 #[track_caller]
-fn answers(redis: &mut Redis, lines: &[(&str, &str)]) {
+pub fn answers(redis: &mut Redis, lines: &[(&str, &str)]) {
     for (line, expected) in lines {
         assert_eq!(redis.ask(line), *expected, "{line}");
     }

@@ -6,8 +6,17 @@ use quorate_client::native::{KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettin
 use super::client::{LISTEN, Redis};
 use crate::support::cluster::Cluster;
 
-async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32) {
-    let settings = Some(KeyspaceSettings { replicas, ..Default::default() });
+pub async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32) {
+    create_with(cluster, name, kind, KeyspaceSettings { replicas, ..Default::default() }).await;
+}
+
+pub async fn create_with(
+    cluster: &Cluster,
+    name: &str,
+    kind: KeyspaceKind,
+    settings: KeyspaceSettings,
+) {
+    let settings = Some(settings);
     let request = KeyspaceCreateRequest { name: name.to_owned(), kind: kind.into(), settings };
     let channel = cluster.client().await.channel();
     KeyspaceClient::new(channel).create(request).await.expect("created");
@@ -17,7 +26,8 @@ async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32
 async fn a_database_is_a_keyspace() {
     let databases = "--redis-db=0=carts,1=sessions";
     let cluster =
-        Cluster::single(&[LISTEN, databases, "--redis-db=2=orders", "--redis-db=5=late"]).await;
+        Cluster::single(&[LISTEN, databases, "--redis-db=2=orders:serial", "--redis-db=5=late"])
+            .await;
     create(&cluster, "carts", KeyspaceKind::Eventual, 1).await;
     create(&cluster, "sessions", KeyspaceKind::Eventual, 1).await;
     create(&cluster, "orders", KeyspaceKind::Strong, 1).await;
@@ -30,7 +40,7 @@ async fn a_database_is_a_keyspace() {
         ("SELECT 3", "-ERR DB index is out of range"),
         (
             "SELECT 2",
-            "-ERR database 2 is keyspace \"orders\", which is strong: Redis clients reach eventual keyspaces",
+            "-ERR database 2 is keyspace \"orders\", which is strong and has no serial keys: remove :serial from --redis-db",
         ),
         (
             "SELECT 5",

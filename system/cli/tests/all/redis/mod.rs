@@ -4,4 +4,10 @@ mod access;
 mod client;
 mod commands;
 mod databases;
+mod differ;
+mod limits;
 mod local;
+mod strong;
+mod transactions;
+
+pub use strong::execute;

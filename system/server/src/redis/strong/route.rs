@@ -1,0 +1,168 @@
+//! Chooses the member that runs a transaction: this one if it has a replica, else another one, and the leader after a conflict.
+
+use super::draft::is_unknown;
+use super::{Job, PATIENCE, not_applied};
+use crate::access::caller::Known;
+use crate::errors;
+use crate::etcd::auth::AuthService;
+use crate::member::corruption;
+use crate::redis::session::NO_RIGHT;
+use crate::router::Router;
+use crate::service::Service;
+use bytes::Bytes;
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, PARTITION_LEVEL};
+use quorate_wire::KEYSPACE_METADATA;
+use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::native::v1::redis_client::RedisClient;
+use quorate_wire::native::v1::{RedisExecuteRequest, RedisExecuteResponse};
+use std::sync::Arc;
+use tokio::sync::Mutex;
+use tonic::{Code, Request, Status};
+
+/// A strong keyspace that a connection uses.
+pub struct Strong {
+    router: Arc<Router>,
+    /// `None` for the default keyspace.
+    keyspace: Option<Keyspace>,
+    /// A user, and the token with which this member passes the user's transactions on. The client never sees the token.
+    token: Mutex<Option<(Bytes, String)>>,
+}
+
+impl Strong {
+    /// A keyspace of the catalogue, or the default one.
+    pub fn new(router: Arc<Router>, keyspace: Option<Keyspace>) -> Strong {
+        Strong { router, keyspace, token: Mutex::default() }
+    }
+
+    /// The number of the keyspace in the catalogue.
+    pub fn id(&self) -> u64 {
+        self.keyspace.as_ref().map_or(0, |keyspace| keyspace.id)
+    }
+
+    /// The number of replicas that have each acknowledged write on disk.
+    pub fn write_quorum(&self) -> usize {
+        let host = &self.router.services.service.host;
+        let voters = || host.members().iter().filter(|member| host.is_voter(member.id)).count();
+        self.keyspace.as_ref().map_or_else(voters, |keyspace| keyspace.members.len()) / 2 + 1
+    }
+
+    /// Runs a transaction for a user who has logged in.
+    ///
+    /// # Errors
+    /// The reply. Only after `TIMEOUT` may the transaction have been applied.
+    pub async fn execute(
+        &self,
+        user: Option<&Bytes>,
+        mut request: RedisExecuteRequest,
+    ) -> Result<RedisExecuteResponse, String> {
+        request.may_redirect = true;
+        let mut result = self.at_replica(user, &request).await;
+        if let Ok(RedisExecuteResponse { redirect: leader @ 1.., .. }) = result {
+            request.may_redirect = false;
+            result = self.forward(&[leader], user, &request).await;
+            if result.as_ref().is_err_and(|status| !is_unknown(status)) {
+                // The client port of the leader may be out of this member's reach.
+                result = self.at_replica(user, &request).await;
+            }
+        }
+        result.map_err(|status| self.told(&status))
+    }
+
+    async fn at_replica(
+        &self,
+        user: Option<&Bytes>,
+        request: &RedisExecuteRequest,
+    ) -> Result<RedisExecuteResponse, Status> {
+        let service = &self.router.services.service;
+        let Some(keyspace) = &self.keyspace else { return run(service, user, request).await };
+        let Some(open) = self.router.keyspaces.open(service, keyspace) else {
+            return self.forward(&keyspace.members, user, request).await;
+        };
+        let service = &open.services.service;
+        service.quota.usage.admit(keyspace)?;
+        run(service, user, request).await
+    }
+
+    /// Passes a transaction to one of these members.
+    async fn forward(
+        &self,
+        members: &[u64],
+        user: Option<&Bytes>,
+        request: &RedisExecuteRequest,
+    ) -> Result<RedisExecuteResponse, Status> {
+        let (service, others) = (&self.router.services.service, &self.router.keyspaces.members);
+        let name = self.keyspace.as_ref().map_or(DEFAULT_KEYSPACE, |keyspace| &keyspace.name);
+        if service.host.level() < PARTITION_LEVEL {
+            return Err(not_applied(Status::unavailable(format!(
+                "this member does not keep keyspace {name:?}, and other members may run an older version: use a member that `quorate keyspace describe {name}` lists"
+            ))));
+        }
+        let keeper = others.one_of(service, name, members, &Known::default());
+        let client = RedisClient::new(keeper.map_err(not_applied)?);
+        let mut client = client.max_decoding_message_size(usize::MAX);
+        let mut token = self.token.lock().await;
+        token.take_if(|(owner, _)| Some(&*owner) != user);
+        loop {
+            let is_reused = token.is_some();
+            if let Some(user) = user.filter(|_| !is_reused) {
+                *token = Some((user.clone(), issue(service, user).await.map_err(not_applied)?));
+            }
+            let mut call = Request::new(request.clone());
+            call.metadata_mut().insert(KEYSPACE_METADATA, name.parse().expect("names are ASCII"));
+            if let Some((_, token)) = &*token {
+                call.metadata_mut().insert("token", token.parse().expect("tokens are ASCII"));
+            }
+            match tokio::time::timeout(3 * PATIENCE, client.execute(call)).await {
+                Ok(Err(status)) if is_reused && is_stale_token(&status) => *token = None,
+                Ok(result) => return result.map(tonic::Response::into_inner),
+                Err(_) => return Err(errors::timeout()),
+            }
+        }
+    }
+
+    /// A failure as an error of the Redis protocol.
+    fn told(&self, status: &Status) -> String {
+        let why = status.message();
+        let why = why.trim_start_matches("quorate: ").trim_start_matches("etcdserver: ");
+        match status.code() {
+            _ if is_unknown(status) => format!("TIMEOUT {why}; a write may have been applied"),
+            _ if status.message() == errors::request_too_large().message() => format!(
+                "ERR {why}: a transaction writes at most {} bytes (--max-request-bytes)",
+                self.router.services.service.limits.max_request_bytes
+            ),
+            Code::PermissionDenied => NO_RIGHT.to_owned(),
+            Code::Unavailable => format!("TRYAGAIN {why}; nothing was applied"),
+            _ => format!("ERR {why}"),
+        }
+    }
+}
+
+/// Runs a transaction at this member's replica.
+async fn run(
+    service: &Service,
+    user: Option<&Bytes>,
+    request: &RedisExecuteRequest,
+) -> Result<RedisExecuteResponse, Status> {
+    if let Some(refusal) = corruption::refusal(service, Rpc::RedisExecute.path()) {
+        return Err(refusal);
+    }
+    let (job, mut closed) = (Job::new(service, user, request)?, service.host.closed());
+    tokio::select! {
+        result = job.run() => result,
+        _ = closed.wait_for(|closed| *closed) => Err(errors::keyspace_closed(&service.host)),
+    }
+}
+
+/// Issues a token for a user whose password the connection has shown.
+async fn issue(service: &Arc<Service>, user: &Bytes) -> Result<String, Status> {
+    let revision = service.linearizable().await?.auth().revision();
+    let (auth, name) = (AuthService(service.clone()), String::from_utf8_lossy(user));
+    let issued = auth.issue_token(&name, revision).await?;
+    let issued = issued.ok_or_else(|| Status::unavailable("users or roles have just changed"))?;
+    Ok(issued.token)
+}
+
+fn is_stale_token(status: &Status) -> bool {
+    status.code() == Code::Unauthenticated
+        || status.message() == errors::auth_old_revision().message()
+}
