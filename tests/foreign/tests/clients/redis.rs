@@ -17,6 +17,15 @@ const DATABASES: [(u32, &str); 5] = [(0, "zero"), (1, "one"), (2, "two"), (5, "f
 /// An eventual database and a strong one.
 const BOTH: [(u32, &str); 2] = [(0, "zero"), (1, "default")];
 
+/// The tests of claimed.txt that exceed the limits of a strong database: a copy to another database, expiry after the year 2248, and a value
+/// above `--max-request-bytes`.
+const NOT_STRONG: [&str; 4] = [
+    "test_copy_to_another_database",
+    "test_expiretime",
+    "test_pexpiretime",
+    "test_large_responses",
+];
+
 fn has(tool: &str) -> bool {
     Command::new(tool).arg("--version").output().is_ok_and(|output| output.status.success())
 }
@@ -69,10 +78,8 @@ fn redis_py_passes_its_own_tests() {
     };
     let common = names(include_str!("../../redis/claimed.txt"), "tests/test_commands.py::");
     let mut strong = names(include_str!("../../redis/claimed-strong.txt"), "tests/");
-    // COPY does not leave a strong database.
-    strong.extend(
-        common.iter().filter(|name| !name.ends_with("test_copy_to_another_database")).cloned(),
-    );
+    let is_claimed = |name: &&String| !NOT_STRONG.iter().any(|end| name.ends_with(end));
+    strong.extend(common.iter().filter(is_claimed).cloned());
     let mut databases = DATABASES;
     databases[0].1 = "default";
     std::thread::scope(|scope| {
