@@ -2,6 +2,7 @@
 //!
 //! A client may send many requests before it reads the replies. Its writes begin at once, in their order, and wait for the disks together. Reads of
 //! other replicas do so, too, but only after the writes before them, so that they see these. The replies follow in the order of the requests.
+//! Unfinished operations on serial keys may take effect in any order, so each command there ends before the next one begins.
 //!
 //! The replies of a client that does not read wait in memory up to a limit. Up to that limit, requests are read and carried out, because many
 //! clients send a whole pipeline before they read the first reply.
@@ -302,7 +303,9 @@ impl Connection {
             Database::Strong(strong) => return self.run_strong(&strong, plan, arguments).await,
         };
         self.session.admit(&open)?;
-        if self.owed.len() >= MAX_OWED {
+        // A read that still waits for replicas could see a later write.
+        let overtakes = !self.owes_write && matches!(plan, Plan::Write(..) | Plan::Writes(..));
+        if self.owed.len() >= MAX_OWED || !self.owed.is_empty() && (overtakes || open.is_serial) {
             self.settle().await;
         }
         let failed = |failure: Failure| told(&failure);

@@ -160,9 +160,8 @@ impl Keys for Open {
     }
 
     async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<(), Ended> {
-        let begin = |operation| self.replica.begin_update(key, operation, (None, None));
-        let begun: Vec<_> = operations.into_iter().map(begin).collect::<Result<_, _>>()?;
-        for waiting in begun {
+        for operation in operations {
+            let waiting = self.replica.begin_update(key, operation, (None, None))?;
             if let Answer::Refused(refusal) = waiting.answer().await? {
                 return Err(refusal.into());
             }

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use quorate_host::Failure;
 use quorate_host::eventual::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Waiting, time_of_day};
 use quorate_resp::{Command, Deadline, ExpiryCondition, Reply, SetCondition};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
@@ -53,6 +54,13 @@ pub fn put(text: Bytes, expiry: Expiry) -> Operation {
     Operation::Put { text, expiry, only_if: OnlyIf::Always, returns_old: false }
 }
 
+/// Keeps the last operation on each key. The operations of one command run at the same time, in no certain order.
+fn last_of_each(operations: impl Iterator<Item = (Bytes, Operation)>) -> Vec<(Bytes, Operation)> {
+    let mut last = BTreeMap::new();
+    last.extend(operations);
+    last.into_iter().collect()
+}
+
 /// The plan for a command. Continues with the command if it is another one.
 pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
     let (key, operation) = match command {
@@ -73,11 +81,11 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         Command::MSetNx(pairs) => return Break(Plan::PutAllIfAbsent(pairs)),
         Command::Del(keys) | Command::Unlink(keys) => {
             let operations = keys.into_iter().map(|key| (key, Operation::Delete));
-            return Break(Plan::Writes(operations.collect(), Told::Count));
+            return Break(Plan::Writes(last_of_each(operations), Told::Count));
         }
         Command::MSet(pairs) => {
             let operations = pairs.into_iter().map(|(key, text)| (key, put(text, Expiry::Never)));
-            return Break(Plan::Writes(operations.collect(), Told::Ok));
+            return Break(Plan::Writes(last_of_each(operations), Told::Ok));
         }
         Command::HMSet(key, fields) => {
             return Break(Plan::Write(

@@ -3,7 +3,7 @@
 use quorate_client::native::keyspace_client::KeyspaceClient;
 use quorate_client::native::{KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettings};
 
-use super::client::{LISTEN, Redis};
+use super::client::{LISTEN, Redis, request};
 use crate::support::cluster::Cluster;
 
 pub async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32) {
@@ -119,6 +119,12 @@ async fn a_database_of_serial_keys_agrees_on_every_write() {
     assert!(other.contains("the key is plain"), "{other}");
 
     cluster.kill(2);
-    assert_eq!(ask(0, "INCR visits"), "2");
-    assert_eq!(ask(1, "INCR visits"), "3");
+    // Some of these keys change their proposer in the middle of the pipeline.
+    let commands = (0..200).map(|at| request(&["INCR", &format!("key{}", at % 10)]));
+    members[0].send(&commands.collect::<Vec<_>>().concat());
+    for at in 0..200 {
+        assert_eq!(members[0].reply(), (at / 10 + 1).to_string(), "command {at} of a pipeline");
+    }
+    assert_eq!(members[0].ask("INCR visits"), "2");
+    assert_eq!(members[1].ask("INCR visits"), "3");
 }
