@@ -21,6 +21,18 @@ quorate_base::mutants! {
         "An addition to a field takes over the sums of the other actors, which then count twice.";
     EVENTUAL_629_WRITE_BELOW_KNOWN_EPOCH = 629, "clocks that differ", "later-writes-win",
         "The new text of a field has the stamp of a slow clock, and the old text stays.";
+    EVENTUAL_780_CONTEXT_IS_IGNORED = 780, "lost updates", "siblings",
+        "A put replaces what its replica knows, instead of what its client has read.";
+    EVENTUAL_781_EVERY_PUT_IS_A_SIBLING = 781, "basho/riak_kv#746", "siblings",
+        "Puts without a context pile up as siblings, although none of them is concurrent.";
+    EVENTUAL_782_DELETION_TAKES_UNSEEN_PUTS = 782, "tombstones beside siblings", "siblings",
+        "A deletion leaves a tombstone, which also deletes concurrent puts.";
+    EVENTUAL_783_EQUAL_NUMBERS_COUNT_ONCE = 783, "siblings as a set", "siblings",
+        "The sum of two concurrent puts of the same number counts one of them.";
+    EVENTUAL_784_EXPIRY_REVIVES_REPLACED_PUT = 784, "lazy expiry", "expired-siblings",
+        "When a value expires, the value that it replaced comes back.";
+    EVENTUAL_785_ENABLED_FLAG_IS_NOT_ENABLED = 785, "enable-wins flags", "flags",
+        "Enabling an enabled flag writes nothing, and a concurrent disabling wins.";
 }
 
 pub use serial::EVENTUAL_710_NEXT_PROPOSER_GETS_NEW_ID;
@@ -30,5 +42,31 @@ pub mod serial {
     quorate_base::mutants! {
         EVENTUAL_710_NEXT_PROPOSER_GETS_NEW_ID = 710, "atlasdb#2988", "applied-once",
             "An operation on a serial key gets a new id when its proposer is silent, and is applied by both proposers.";
+    }
+}
+
+pub use moves::*;
+
+/// Bugs of routing and of moves, which the simulation of whole keyspaces finds.
+pub mod moves {
+    quorate_base::mutants! {
+        EVENTUAL_723_FORWARDED_UPDATE_IS_REPEATED = 723, "doubled increments", "counters-are-exact",
+            "An update of a plain key goes to a second replica when the first one is silent.";
+        EVENTUAL_724_OTHER_EPOCHS_ARE_SERVED = 724, "outdated coordinators", "reads-see-acknowledged-writes",
+            "A replica acknowledges a write of an earlier layout after the next owners have copied its keys.";
+        EVENTUAL_725_RESTART_FORGETS_LAYOUT = 725, "outdated catalogues", "epochs-never-go-back",
+            "A replica that restarts returns to the older layout of its catalogue.";
+        EVENTUAL_726_COPY_ENDS_BEFORE_DISK = 726, "10", "acknowledged-writes-survive",
+            "A next owner reports its copy before the last page is on its disk.";
+        EVENTUAL_727_FORMER_OWNER_KEEPS_KEYS = 727, "moves without cleanup", "only-owners-have-keys",
+            "A former owner keeps its keys, and brings deleted ones back when it owns them again.";
+        EVENTUAL_728_COPY_FROM_ONE_OWNER = 728, "streaming from one replica", "reads-see-acknowledged-writes",
+            "A next owner copies from one current owner, which may have missed writes.";
+        EVENTUAL_729_REGISTERS_ARE_NOT_COPIED = 729, "scylladb/scylladb#5251", "linearizable",
+            "A move copies the plain keys, but not the registers of serial keys.";
+        EVENTUAL_730_TOMBSTONES_ARE_NOT_COPIED = 730, "resurrected keys", "deleted-keys-stay-deleted",
+            "A next owner takes an old version from one current owner, and ignores the tombstone of another.";
+        EVENTUAL_731_COLLECTION_DURING_MOVE = 731, "resurrected keys", "deleted-keys-stay-deleted",
+            "A tombstone is collected while a page with the old version is on its way.";
     }
 }

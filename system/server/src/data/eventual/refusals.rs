@@ -1,7 +1,8 @@
 //! The errors of `quorate.v1.Data` that depend on the kind of the keyspace.
 
 use crate::errors::short;
-use quorate_host::eventual::Refusal;
+use quorate_host::eventual::{MAX_SIBLINGS, Refusal, SerialOperation};
+use quorate_wire::failure::REFUSED_BY_KEY;
 use tonic::Status;
 
 /// What an eventual keyspace does not offer, and what to use instead.
@@ -33,10 +34,28 @@ pub fn too_few(keyspace: &str, needed: u32, all: u32) -> Status {
     ))
 }
 
+/// A context that no read of this key has returned.
+pub fn foreign_context(context: &str, key: &[u8]) -> Status {
+    Status::invalid_argument(format!(
+        "quorate: context {} is not from a read of key {} in this keyspace: get the key, and pass its context on unchanged",
+        short(context.as_bytes()),
+        short(key)
+    ))
+}
+
+/// A repeat whose first answer is no longer known.
+pub fn forgotten() -> Status {
+    Status::unknown(format!(
+        "quorate: the operation id is older than {:?}, or its client has written the key again: this attempt changed nothing, and the outcome of earlier \
+         attempts is unknown; read the key",
+        SerialOperation::REPEATABLE
+    ))
+}
+
 /// An update without a change.
 pub fn empty_change() -> Status {
     Status::invalid_argument(
-        "quorate: the update changes nothing: set one of add, add_members, remove_members, put_fields, remove_fields, add_to_field and \
+        "quorate: the update changes nothing: set one of add, add_members, remove_members, put_fields, remove_fields, add_to_field, set_flag and \
          expire_after_ms",
     )
 }
@@ -52,10 +71,20 @@ pub fn refused(key: &[u8], refusal: Refusal) -> Status {
         Refusal::TooLarge => {
             "has no room for that: a set or hash may take 2 MiB, with 64 bytes for each entry"
         }
+        Refusal::HasSiblings => "has several values: get them, and put one with their context",
+        Refusal::TooManySiblings => &format!(
+            "has no room for another sibling: it takes {MAX_SIBLINGS} concurrent values, of 2 MiB together; get the key, and put one value with the new context"
+        ),
+        Refusal::RuleNeedsInteger => {
+            "is in a keyspace that merges numbers: the value must be an integer of 64 bits, such as 42 or -7"
+        }
+        Refusal::RuleNeedsList => {
+            "is in a keyspace that merges lists: the value must be a text like a,b,c, without empty elements, and no JSON"
+        }
         Refusal::NotADecimal
         | Refusal::FieldNotADecimal
         | Refusal::Infinite
         | Refusal::InfiniteNumber => "has a value that is no decimal number",
     };
-    Status::failed_precondition(format!("quorate: key {} {why}", short(key)))
+    Status::failed_precondition(format!("{REFUSED_BY_KEY}{} {why}", short(key)))
 }
