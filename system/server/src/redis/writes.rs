@@ -2,8 +2,10 @@
 
 use super::plan::Plan;
 use bytes::Bytes;
-use quorate_host::eventual::{Answer, ExpireIf, Expiry, OnlyIf, Operation, time_of_day};
+use quorate_host::Failure;
+use quorate_host::eventual::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Waiting, time_of_day};
 use quorate_resp::{Command, Deadline, ExpiryCondition, Reply, SetCondition};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
@@ -52,6 +54,13 @@ pub fn put(text: Bytes, expiry: Expiry) -> Operation {
     Operation::Put { text, expiry, only_if: OnlyIf::Always, returns_old: false }
 }
 
+/// Keeps the last operation on each key. The operations of one command run at the same time, in no certain order.
+fn last_of_each(operations: impl Iterator<Item = (Bytes, Operation)>) -> Vec<(Bytes, Operation)> {
+    let mut last = BTreeMap::new();
+    last.extend(operations);
+    last.into_iter().collect()
+}
+
 /// The plan for a command. Continues with the command if it is another one.
 pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
     let (key, operation) = match command {
@@ -69,14 +78,14 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
             let (expiry, only_if) = (Expiry::Never, OnlyIf::Absent);
             (key, Operation::Put { text, expiry, only_if, returns_old: false })
         }
-        Command::MSetNx(_) => return Break(Plan::NeedsAgreement("MSETNX")),
+        Command::MSetNx(pairs) => return Break(Plan::PutAllIfAbsent(pairs)),
         Command::Del(keys) | Command::Unlink(keys) => {
             let operations = keys.into_iter().map(|key| (key, Operation::Delete));
-            return Break(Plan::Writes(operations.collect(), Told::Count));
+            return Break(Plan::Writes(last_of_each(operations), Told::Count));
         }
         Command::MSet(pairs) => {
             let operations = pairs.into_iter().map(|(key, text)| (key, put(text, Expiry::Never)));
-            return Break(Plan::Writes(operations.collect(), Told::Ok));
+            return Break(Plan::Writes(last_of_each(operations), Told::Ok));
         }
         Command::HMSet(key, fields) => {
             return Break(Plan::Write(
@@ -121,6 +130,15 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         other => return Continue(other),
     };
     Break(Plan::Write(key, operation, Told::Answer))
+}
+
+/// Waits for all answers. All are awaited, also after a failure.
+pub async fn answers(waiting: Vec<Waiting>) -> Result<Vec<Answer>, Failure> {
+    let mut answers = Vec::with_capacity(waiting.len());
+    for waiting in waiting {
+        answers.push(waiting.answer().await);
+    }
+    answers.into_iter().collect()
 }
 
 /// Tells the client the answer of an operation.

@@ -145,11 +145,13 @@ pub enum Rpc {
     GossipAvoid,
     /// `/quorate.v1.Backup/Save`
     BackupSave,
+    /// `/quorate.v1.Redis/Execute`
+    RedisExecute,
 }
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 72] = [
+    pub const ALL: [Rpc; 73] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -222,6 +224,7 @@ impl Rpc {
         Rpc::GossipSuspicion,
         Rpc::GossipAvoid,
         Rpc::BackupSave,
+        Rpc::RedisExecute,
     ];
 
     /// The call under a path.
@@ -299,6 +302,7 @@ impl Rpc {
             "/quorate.v1.Gossip/Suspicion" => Some(Rpc::GossipSuspicion),
             "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
+            "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             _ => None,
         }
     }
@@ -378,6 +382,7 @@ impl Rpc {
             Rpc::GossipSuspicion => "/quorate.v1.Gossip/Suspicion",
             Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
+            Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
         }
     }
 }

@@ -3,11 +3,20 @@
 use quorate_client::native::keyspace_client::KeyspaceClient;
 use quorate_client::native::{KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettings};
 
-use super::client::{LISTEN, Redis};
+use super::client::{LISTEN, Redis, request};
 use crate::support::cluster::Cluster;
 
-async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32) {
-    let settings = Some(KeyspaceSettings { replicas, ..Default::default() });
+pub async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32) {
+    create_with(cluster, name, kind, KeyspaceSettings { replicas, ..Default::default() }).await;
+}
+
+pub async fn create_with(
+    cluster: &Cluster,
+    name: &str,
+    kind: KeyspaceKind,
+    settings: KeyspaceSettings,
+) {
+    let settings = Some(settings);
     let request = KeyspaceCreateRequest { name: name.to_owned(), kind: kind.into(), settings };
     let channel = cluster.client().await.channel();
     KeyspaceClient::new(channel).create(request).await.expect("created");
@@ -17,7 +26,8 @@ async fn create(cluster: &Cluster, name: &str, kind: KeyspaceKind, replicas: u32
 async fn a_database_is_a_keyspace() {
     let databases = "--redis-db=0=carts,1=sessions";
     let cluster =
-        Cluster::single(&[LISTEN, databases, "--redis-db=2=orders", "--redis-db=5=late"]).await;
+        Cluster::single(&[LISTEN, databases, "--redis-db=2=orders:serial", "--redis-db=5=late"])
+            .await;
     create(&cluster, "carts", KeyspaceKind::Eventual, 1).await;
     create(&cluster, "sessions", KeyspaceKind::Eventual, 1).await;
     create(&cluster, "orders", KeyspaceKind::Strong, 1).await;
@@ -30,7 +40,7 @@ async fn a_database_is_a_keyspace() {
         ("SELECT 3", "-ERR DB index is out of range"),
         (
             "SELECT 2",
-            "-ERR database 2 is keyspace \"orders\", which is strong: Redis clients reach eventual keyspaces",
+            "-ERR database 2 is keyspace \"orders\", which is strong and has no serial keys: remove :serial from --redis-db",
         ),
         (
             "SELECT 5",
@@ -109,6 +119,12 @@ async fn a_database_of_serial_keys_agrees_on_every_write() {
     assert!(other.contains("the key is plain"), "{other}");
 
     cluster.kill(2);
-    assert_eq!(ask(0, "INCR visits"), "2");
-    assert_eq!(ask(1, "INCR visits"), "3");
+    // Some of these keys change their proposer in the middle of the pipeline.
+    let commands = (0..200).map(|at| request(&["INCR", &format!("key{}", at % 10)]));
+    members[0].send(&commands.collect::<Vec<_>>().concat());
+    for at in 0..200 {
+        assert_eq!(members[0].reply(), (at / 10 + 1).to_string(), "command {at} of a pipeline");
+    }
+    assert_eq!(members[0].ask("INCR visits"), "2");
+    assert_eq!(members[1].ask("INCR visits"), "3");
 }
