@@ -138,7 +138,7 @@ impl Databases {
         let (usage, is_serial) =
             (router.keyspaces.eventual_usage(catalogue, keyspace.id), *is_serial);
         let (replica, write_quorum) = match is_serial {
-            true => (replica.serial(), keyspace.members.len() / 2 + 1),
+            true => (replica.serial(), keyspace.copies() / 2 + 1),
             false => (replica, keyspace.write_quorum()),
         };
         let open = Open { replica, keyspace: keyspace.clone(), usage, is_serial, write_quorum };
