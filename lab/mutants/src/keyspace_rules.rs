@@ -89,7 +89,7 @@ impl Member {
                 // A sync takes a while: see `follow_for_a_while`.
                 Step::Propose { .. } | Step::Sync => {}
                 Step::Remove { group } => self.follower.removed(group),
-                Step::OpenEventual { .. } | Step::CloseEventual { .. } => {
+                Step::OpenReplica { .. } | Step::CloseReplica { .. } => {
                     unreachable!("the keyspace is strong")
                 }
             }

@@ -17,29 +17,29 @@
 //! A leader's catalogue may be outdated. It acts on the catalogue only if the group's own log, as far as earlier leaders wrote it, has no newer choice of
 //! members ([`Keyspaces::adopted`]). How members leave a group and come back is described in [`Stage`].
 //!
-//! # Partitioned keyspaces
+//! # Leaderless keyspaces
 //!
-//! The group of a partitioned keyspace has no leader and no founders. Each member reports to the catalogue when its replica has finished a phase of a move.
+//! The group of a leaderless keyspace has no leader and no founders. Each member reports to the catalogue when its replica has finished a phase of a move.
 //! A former member removes its replica before it says that it has left: if it came back with old keys, deleted keys could return.
 
 use crate::message::{DesiredMember, GroupId, Request};
 use crate::placement::Placement;
 use quorate_base::{NodeId, mutant};
 use quorate_raft::{self as raft, LogId, Membership, Restored};
-use quorate_store::{Keyspace, KeyspaceChange, KeyspaceKind, Keyspaces, Phase, Stage};
+use quorate_store::{Keyspace, KeyspaceChange, Keyspaces, Phase, Stage};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A group that a member runs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RunningGroup {
-    /// The kind of its keyspace, which the catalogue does not tell any more when the keyspace was deleted.
-    pub kind: KeyspaceKind,
+    /// Whether its keyspace is leaderless, which the catalogue does not tell any more when the keyspace was deleted.
+    pub is_leaderless: bool,
     /// Whether this member knows a leader of the group.
     pub has_leader: bool,
     /// What this member knows as the leader of the group.
     pub led: Option<LedGroup>,
-    /// The last epoch of a partitioned keyspace whose phase the replica has finished.
+    /// The last epoch of a leaderless keyspace whose phase the replica has finished.
     pub finished: Option<u64>,
 }
 
@@ -77,18 +77,18 @@ pub enum Step {
     /// Open a group for the first time, with the state of its log. Members that are named in it found the group. Others get its state from the leader.
     #[allow(missing_docs)]
     Open { group: GroupId, log: Restored, votes_after: u64 },
-    /// Open the group of an eventual keyspace for the first time, without any data.
+    /// Open the group of a leaderless keyspace for the first time, without any data.
     #[allow(missing_docs)]
-    OpenEventual { group: GroupId },
+    OpenReplica { group: GroupId },
     /// Pass this request to a group.
     #[allow(missing_docs)]
     Request { group: GroupId, request: Request },
     /// Propose this change in the log of a group, without waiting for it.
     #[allow(missing_docs)]
     Propose { group: GroupId, change: KeyspaceChange },
-    /// End the work of the group of an eventual keyspace, then call [`Follower::closed`] with the term 0.
+    /// End the work of the group of a leaderless keyspace, then call [`Follower::closed`] with the term 0.
     #[allow(missing_docs)]
-    CloseEventual { group: GroupId },
+    CloseReplica { group: GroupId },
     /// Make the catalogue durable. Groups are opened and removed after that.
     Sync,
     /// Remove the log and the state of a closed group, then call [`Follower::removed`].
@@ -159,15 +159,15 @@ impl Follower {
             running.keys().copied().filter(|group| catalogue.is_deleted(group.0)).collect();
         for keyspace in catalogue.all() {
             let group = GroupId(keyspace.id);
-            let (keeps, is_partitioned) = (self.keeps(keyspace), keyspace.kind.is_partitioned());
+            let (keeps, is_leaderless) = (self.keeps(keyspace), keyspace.kind.is_leaderless());
             match running.get(&group) {
                 _ if self.removals.contains_key(&group) => {}
-                None if keeps && is_partitioned => opens.push(Step::OpenEventual { group }),
-                Some(running) if keeps && is_partitioned => {
+                None if keeps && is_leaderless => opens.push(Step::OpenReplica { group }),
+                Some(running) if keeps && is_leaderless => {
                     steps.extend(self.report(keyspace, running))
                 }
-                Some(_) if is_partitioned => unwanted.push(group),
-                None if is_partitioned && !is_durable && self.must_leave(keyspace) => {
+                Some(_) if is_leaderless => unwanted.push(group),
+                None if is_leaderless && !is_durable && self.must_leave(keyspace) => {
                     steps.push(Step::Sync)
                 }
                 None if keeps => {
@@ -188,9 +188,9 @@ impl Follower {
             steps.append(&mut opens);
             for group in unwanted {
                 self.removals.insert(group, Removal::Closes);
-                steps.push(match running[&group].kind {
-                    KeyspaceKind::Strong => Step::Request { group, request: Request::Close },
-                    KeyspaceKind::Eventual => Step::CloseEventual { group },
+                steps.push(match running[&group].is_leaderless {
+                    false => Step::Request { group, request: Request::Close },
+                    true => Step::CloseReplica { group },
                 });
             }
         }
@@ -206,7 +206,7 @@ impl Follower {
         !self.removals.is_empty() || catalogue.all().any(is_unfinished)
     }
 
-    /// The consensus of a group has ended. It has voted in no term after this one. The group of an eventual keyspace never votes: its term is 0.
+    /// The consensus of a group has ended. It has voted in no term after this one. The group of a leaderless keyspace never votes: its term is 0.
     pub fn closed(&mut self, group: GroupId, term: u64) {
         self.removals.insert(group, Removal::Closed(term));
     }
@@ -219,13 +219,13 @@ impl Follower {
     }
 
     fn keeps(&self, keyspace: &Keyspace) -> bool {
-        if keyspace.kind.is_partitioned() {
+        if keyspace.kind.is_leaderless() {
             return Placement::holders(keyspace).any(|holder| holder == self.me.0);
         }
         keyspace.members.contains(&self.me.0) || keyspace.founders.contains(&self.me.0)
     }
 
-    /// The epoch of a partitioned keyspace, if the catalogue waits until this member has finished its phase.
+    /// The epoch of a leaderless keyspace, if the catalogue waits until this member has finished its phase.
     fn owed_report(&self, keyspace: &Keyspace) -> Option<u64> {
         let layout = keyspace.assigned.as_ref().filter(|layout| layout.phase != Phase::Settled)?;
         let is_owed =
@@ -310,7 +310,7 @@ impl Follower {
     /// True while the catalogue does not know that the former copy of this member has ended.
     fn waits_for_catalogue(&self, keyspace: &Keyspace) -> bool {
         keyspace.former.get(&self.me.0).is_some_and(|former| match former.stage {
-            Stage::Removes => !keyspace.kind.is_partitioned(),
+            Stage::Removes => !keyspace.kind.is_leaderless(),
             Stage::Leaves => mutant!(NODE_360_NEVER_GONE),
             Stage::Gone => false,
         })

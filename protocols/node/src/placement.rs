@@ -13,13 +13,11 @@
 //! 4. If there are fewer members than replicas, a draining member keeps the keyspace.
 //! 5. At most [`MAX_MOVES`] keyspaces move at the same time. Those that lack replicas come first.
 //!
-//! A partitioned keyspace uses all members: the ring names the owners of each partition ([`Placement::next_layout`]).
+//! A leaderless keyspace uses all members: the ring names the owners of each partition ([`Placement::next_layout`]).
 
 use quorate_base::NodeId;
 use quorate_ring::{Assignment, Layout, Member, PARTITIONS, Position, Ring};
-use quorate_store::{
-    FormerMember, Keyspace, KeyspaceChange, Keyspaces, MemberPlace, PARTITION_LEVEL, Stage,
-};
+use quorate_store::{FormerMember, Keyspace, KeyspaceChange, Keyspaces, MemberPlace, Stage};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most keyspaces that are copied at the same time.
@@ -77,7 +75,7 @@ impl Placement {
 
     /// The next members of a keyspace, ascending, if it has to move. `up` has the members that answer.
     pub fn next(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<Vec<u64>> {
-        if keyspace.kind.is_partitioned() {
+        if keyspace.kind.is_leaderless() {
             return None;
         }
         let mut members = self.present(keyspace);
@@ -121,12 +119,12 @@ impl Placement {
         Assignment::on_ring(&self.ring, name.as_bytes(), replicas)
     }
 
-    /// The next layout of a partitioned keyspace, if it has to move.
+    /// The next layout of a leaderless keyspace, if it has to move.
     ///
     /// A move copies from all current owners, so it begins only while all of them are up or removed. A member that is down gets no first partitions. A
     /// running move changes only if one of its members was removed.
     pub fn next_layout(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<Layout> {
-        let layout = keyspace.kind.is_partitioned().then(|| keyspace.layout())?;
+        let layout = keyspace.kind.is_leaderless().then(|| keyspace.layout())?;
         let (nodes, is_removed) =
             (layout.nodes(), |node: &NodeId| !self.members.contains_key(&node.0));
         let may_move = match layout.is_copying() {
@@ -148,7 +146,7 @@ impl Placement {
         let stays = layout.epoch > 0 && !layout.is_copying() && next == layout.current;
         let must_wait =
             next.copies() == 0 || next.nodes().iter().any(|node| is_removing(keyspace, node.0));
-        let lost = layout.current.nodes().into_iter().filter(is_removed).collect();
+        let lost = layout.current.nodes().union(&nodes).copied().filter(is_removed).collect();
         (!stays && !must_wait).then(|| layout.moving_to(next, lost))
     }
 
@@ -183,9 +181,7 @@ impl Placement {
         let lacking = catalogue.all().filter(lacks);
         let others = catalogue.all().filter(|keyspace| !lacks(keyspace));
         let next = |keyspace: &Keyspace| {
-            let is_known = |change: &KeyspaceChange| {
-                level >= PARTITION_LEVEL || !change.needs_partition_level()
-            };
+            let is_known = |change: &KeyspaceChange| change.level() <= level;
             Some((keyspace.id, self.change(keyspace, up).filter(is_known)?))
         };
         lacking.chain(others).filter_map(next).take(room).collect()
@@ -210,7 +206,7 @@ impl Placement {
     pub fn reason(&self, keyspace: &Keyspace, member: u64) -> String {
         let Some(place) = self.members.get(&member) else {
             let has_majority = self.present(keyspace).len() * 2 > keyspace.members.len();
-            return match has_majority || keyspace.moves || keyspace.kind.is_partitioned() {
+            return match has_majority || keyspace.moves || keyspace.kind.is_leaderless() {
                 true => "it was removed from the cluster, and is replaced next".to_owned(),
                 false => "it was removed from the cluster, and the others are no majority: the keyspace is lost".to_owned(),
             };
@@ -222,7 +218,7 @@ impl Placement {
             "" => String::new(),
             zone => format!(" in zone {zone}"),
         };
-        if keyspace.kind.is_partitioned() && place.takes_keyspaces() {
+        if keyspace.kind.is_leaderless() && place.takes_keyspaces() {
             let share = keyspace.layout().target().share(NodeId(member));
             let state = if keyspace.moves && !keyspace.finished.contains(&member) {
                 ", still copying"
@@ -268,6 +264,10 @@ impl Placement {
     /// The members of a keyspace that still belong to the cluster.
     fn present(&self, keyspace: &Keyspace) -> Vec<u64> {
         let is_present = |id: &u64| self.members.contains_key(id);
+        if keyspace.kind.is_leaderless() {
+            // A move can be redirected to the members that it was leaving.
+            return Placement::holders(keyspace).filter(is_present).collect();
+        }
         keyspace.members.iter().copied().filter(is_present).collect()
     }
 }

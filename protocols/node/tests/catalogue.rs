@@ -37,7 +37,7 @@ fn with_carts() -> (Catalogue, Arc<Keyspaces>, u64) {
 }
 
 fn running() -> BTreeMap<GroupId, RunningGroup> {
-    let group = RunningGroup { kind: KeyspaceKind::Eventual, ..RunningGroup::default() };
+    let group = RunningGroup { is_leaderless: true, ..RunningGroup::default() };
     [(GROUP, group)].into()
 }
 
@@ -47,7 +47,7 @@ fn a_member_opens_an_eventual_group_once_the_catalogue_is_durable() {
     let mut follower = Follower::new(NodeId(1));
     let idle = BTreeMap::new();
     assert_eq!(follower.steps(&catalogue, (index, index - 1), &idle), [Step::Sync]);
-    let open = [Step::OpenEventual { group: GROUP }];
+    let open = [Step::OpenReplica { group: GROUP }];
     assert_eq!(follower.steps(&catalogue, (index, index), &idle), open);
     assert_eq!(follower.steps(&catalogue, (index, index), &running()), []);
     assert!(!follower.is_busy(&catalogue), "the group reaches nobody");
@@ -63,7 +63,7 @@ fn a_deleted_eventual_group_is_closed_and_then_removed() {
     // A member that was down during the deletion has no earlier catalogue.
     let mut follower = Follower::new(NodeId(1));
     assert_eq!(follower.steps(&catalogue, (index, index - 1), &running()), [Step::Sync]);
-    let close = [Step::CloseEventual { group: GROUP }];
+    let close = [Step::CloseReplica { group: GROUP }];
     assert_eq!(follower.steps(&catalogue, (index, index), &running()), close);
     assert_eq!(follower.steps(&catalogue, (index, index), &running()), [], "it is closing");
     follower.closed(GROUP, 0);

@@ -64,7 +64,7 @@ impl Cluster {
     fn settle(&mut self) {
         for keyspace in self.catalogue().all() {
             let (id, number, members) = (keyspace.id, keyspace.number, keyspace.members.clone());
-            if keyspace.kind.is_partitioned() {
+            if keyspace.kind.is_leaderless() {
                 for member in &BTreeSet::from_iter(members) - &self.down {
                     self.change(KeyspaceChange::Finish { id, member, epoch: number });
                 }
@@ -357,4 +357,49 @@ fn the_partitions_of_an_eventual_keyspace_follow_members_and_zones() {
     let (placement, keyspace) = (cluster.placement(), &keyspace(&mut cluster));
     assert_eq!(placement.reason(keyspace, 3), "256 of 256 partitions in zone z0");
     assert_eq!(placement.shortage(keyspace).unwrap(), "only 2 members for 3 replicas");
+}
+
+#[test]
+fn a_redirected_move_keeps_the_members_that_have_the_keys() {
+    let layout = |cluster: &mut Cluster| cluster.catalogue().get(1).unwrap().layout();
+    let begin_move = |cluster: &mut Cluster| {
+        let change =
+            cluster.placement().change(cluster.catalogue().get(1).unwrap(), &cluster.members);
+        cluster.change(change.expect("a move"));
+    };
+    let mut cluster = Cluster::new([1]);
+    cluster.create_of_kind(KeyspaceKind::Eventual, 1, 1);
+    cluster.members.insert(2);
+    cluster.place(1, None, None, Some(true));
+    begin_move(&mut cluster);
+    cluster.members.remove(&2);
+    cluster.run();
+    assert_eq!(layout(&mut cluster).nodes(), [NodeId(1)].into(), "the draining member stays");
+
+    // The only owner is lost. Members 3 and 4 take the writes, and then member 4 is lost, too.
+    cluster.members = [3, 4].into();
+    begin_move(&mut cluster);
+    let taken = layout(&mut cluster).target().share(NodeId(3));
+    cluster.members = [3, 5].into();
+    begin_move(&mut cluster);
+    assert_eq!(
+        layout(&mut cluster).current.share(NodeId(3)),
+        taken,
+        "member 5 copies from member 3"
+    );
+}
+
+#[test]
+fn quorums_overlap_until_surplus_replicas_are_gone() {
+    let mut cluster = Cluster::new(1..=3);
+    cluster.create_of_kind(KeyspaceKind::Eventual, 1, 3);
+    let (replicas, write, read) = (Some(1), Some(1), Some(1));
+    let settings =
+        quorate_store::KeyspaceSettingsChange { replicas, write, read, ..Default::default() };
+    cluster.change(KeyspaceChange::Alter { id: 1, settings });
+    for expected in [2, 1] {
+        let keyspace = cluster.catalogue().get(1).unwrap().clone();
+        assert_eq!([keyspace.write_quorum(), keyspace.read_quorum()], [expected; 2]);
+        cluster.run();
+    }
 }

@@ -32,6 +32,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
     pub fn adopt(&mut self, layout: &Layout, out: &mut Out<Self>) {
         self.layout = Some(layout.clone());
         self.sessions.clear();
+        self.early_comparisons.clear();
         self.burials.clear();
         self.buried_later.clear();
         let obsolete = self.hints.iter().filter(|(owner, key, _)| !self.may_keep_hint(*owner, key));

@@ -88,6 +88,8 @@ pub struct Node<V: Update, S = Memory<V>> {
     pub(crate) vouchers: BTreeMap<NodeId, Token>,
     /// When the next keys are counted for comparisons, until all of them are.
     counts_at: Option<Instant>,
+    /// The last question of each replica that compared before all keys were counted.
+    pub(crate) early_comparisons: BTreeMap<NodeId, Message<V>>,
     /// See [`Node::adopt`].
     pub(crate) layout: Option<Layout>,
     /// See [`Node::suspect`].
@@ -142,6 +144,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             sessions: BTreeMap::new(),
             vouchers: BTreeMap::new(),
             counts_at: None,
+            early_comparisons: BTreeMap::new(),
             layout: None,
             suspects: BTreeSet::new(),
             config,
@@ -307,8 +310,9 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
                 let voucher = self.token();
                 self.replica.forget(key, stamp, voucher, out);
             }
-            // Without an answer, the other replica tries again later.
-            Message::Compare { .. } if !self.replica.is_counted() => {}
+            Message::Compare { .. } if !self.replica.is_counted() => {
+                self.early_comparisons.insert(from, message);
+            }
             Message::Compare { token, range, hash } => {
                 let (difference, voucher) =
                     (self.replica.differs(&range, hash), self.replica.voucher());
@@ -347,6 +351,9 @@ impl<V: Update, S: Storage<V>> Protocol for Node<V, S> {
                     let is_done = self.replica.count(COUNTED_AT_ONCE);
                     self.counts_at =
                         (!is_done).then_some(now + self.config.pace.max(Duration::from_micros(1)));
+                    for (from, message) in std::mem::take(&mut self.early_comparisons) {
+                        self.receive(from, message, now, out);
+                    }
                 }
             }
         }

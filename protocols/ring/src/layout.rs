@@ -49,8 +49,14 @@ impl Assignment {
 
     /// The owners that a ring names for the partitions of the store `name`. A ring with few nodes gives fewer than `copies` owners.
     pub fn on_ring(ring: &Ring, name: &[u8], copies: usize) -> Assignment {
+        Assignment::of_rows(|partition| {
+            ring.owners(Position::of(&[name, &[partition]].concat()), copies)
+        })
+    }
+
+    fn of_rows(owners: impl Fn(u8) -> Vec<NodeId>) -> Assignment {
         let row = |partition: u8| {
-            let mut owners = ring.owners(Position::of(&[name, &[partition]].concat()), copies);
+            let mut owners = owners(partition);
             owners.sort_unstable();
             owners
         };
@@ -149,10 +155,18 @@ impl Layout {
     }
 
     /// The layout that begins a move, or gives the running move another destination.
+    ///
+    /// If a partition has lost all its current owners, the next owners of the running move have taken its writes. They become its current owners.
     pub fn moving_to(&self, next: Assignment, lost: Vec<NodeId>) -> Layout {
+        let current = Assignment::of_rows(|partition| {
+            let owners = Owners { lost: &lost, ..self.owners(partition) };
+            let left = owners.serving().filter(|node| !lost.contains(node));
+            let gone = owners.current.iter().copied().filter(|node| lost.contains(node));
+            left.chain(gone).take(owners.current.len()).collect()
+        });
         let stays = self.phase == Phase::Settled && next == self.current;
         let phase = if stays { Phase::Settled } else { Phase::Copying { next, lost } };
-        Layout { epoch: self.epoch + 1, current: self.current.clone(), phase }
+        Layout { epoch: self.epoch + 1, current, phase }
     }
 
     /// The layout that follows when all nodes of the [target](Layout::target) have finished this phase.

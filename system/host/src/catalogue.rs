@@ -104,7 +104,7 @@ impl CatalogueThread {
         let mut has_work = true;
         while let Some(news) = signal.wait(has_work.then_some(INTERVAL)) {
             if news.changed {
-                self.member.services.eventual.catalogue_changed();
+                self.member.services.replicas.catalogue_changed();
             }
             news.ended.into_iter().for_each(|(group, term)| self.follower.closed(group, term));
             news.removed.into_iter().for_each(|group| self.close_state(group));
@@ -122,9 +122,9 @@ impl CatalogueThread {
         let view = group_zero.view.load_full();
         let reached = (view.applied().0, group_zero.synced.load(Ordering::Acquire));
         let groups = self.member.groups.all().into_iter().filter(|group| group.id != GroupId(0));
-        let eventual = self.member.services.eventual.running();
+        let replicas = self.member.services.replicas.running();
         let running =
-            groups.map(|group| (group.id, self.running(&group))).chain(eventual).collect();
+            groups.map(|group| (group.id, self.running(&group))).chain(replicas).collect();
         let steps = self.follower.steps(view.keyspaces(), reached, &running);
         let is_busy = self.follower.is_busy(view.keyspaces()) || steps.contains(&Step::Sync);
         for step in steps {
@@ -135,13 +135,13 @@ impl CatalogueThread {
                         group.request(request);
                     }
                 }
-                Step::OpenEventual { group } => {
+                Step::OpenReplica { group } => {
                     let path = self.directory.create_group(group.0).map_err(|e| e.to_string())?;
                     let nothing = (1, Vec::new());
-                    let eventual = &self.member.services.eventual;
-                    eventual.open(group, &path, &self.member.resources, nothing)?;
+                    let replicas = &self.member.services.replicas;
+                    replicas.open(group, &path, &self.member.resources, nothing)?;
                 }
-                Step::CloseEventual { group } => self.member.services.eventual.close(group),
+                Step::CloseReplica { group } => self.member.services.replicas.close(group),
                 Step::Propose { group, change } => self.propose(group, change),
                 Step::Sync => self.member.catalogue.apply.sync(GroupId(0)),
                 Step::Remove { group } => self.member.stopping.log.remove(group),
@@ -195,7 +195,7 @@ impl CatalogueThread {
             group.apply.close(id);
             self.member.stopping.bulk.push(group, bulk::Job::Close);
         } else {
-            // The state of an eventual keyspace is closed before its journal is removed.
+            // The state of a leaderless keyspace is closed before its journal is removed.
             self.member.services.catalogue.closed(id);
         }
     }

@@ -72,8 +72,8 @@ pub struct Shared {
     pub groups: Arc<Groups>,
     /// Wakes the catalogue thread.
     pub signal: Arc<CatalogueSignal>,
-    /// The eventual keyspaces, which take the messages of their replicas.
-    pub eventual: Arc<crate::eventual::Groups>,
+    /// The leaderless keyspaces, which take the messages of their replicas.
+    pub replicas: Arc<crate::replicas::Replicas>,
     /// The counters of this member.
     pub stats: Arc<Stats>,
     /// Stops the member after a fatal error.
@@ -127,7 +127,7 @@ impl Core {
             catalogue,
             groups,
             signal,
-            eventual: _,
+            replicas: _,
             stats,
             fatal,
         } = shared;

@@ -93,7 +93,7 @@ pub async fn run(
         if newest != avoided {
             let names: Vec<&str> = newest.iter().map(|id| links[id].0.name.as_str()).collect();
             tracing::info!(?names, "the set of suspected members has changed");
-            services.eventual.suspect(newest.clone());
+            services.replicas.suspect(newest.clone());
             avoided = newest;
         }
         // A message that waits is handled before the timeout, because it may be the missing answer.

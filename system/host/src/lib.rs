@@ -10,7 +10,7 @@
 //! | apply ([`apply`]) | applies the commands of group 0; sends responses and events | committed entries |
 //! | apply-others | does the same for all other groups | committed entries |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
-//! | eventual ([`eventual`]) | runs the replicas of eventual keyspaces | requests, messages, durable writes |
+//! | replicas ([`replicas`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
 //!
 //! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
 //! the [`inbox`]. The core appends the command to the log, or forwards it to the leader. The log thread syncs
@@ -58,6 +58,7 @@ mod peers;
 mod pending;
 mod quarantine;
 mod read_barrier;
+mod replicas;
 pub mod rescue;
 pub mod slow;
 mod start;
@@ -348,7 +349,7 @@ impl Host {
                 "apply" => stopping.apply[0].stop(),
                 "apply-others" => stopping.apply[1].stop(),
                 "bulk" => stopping.bulk.stop(),
-                "eventual" => self.member.services.eventual.stop(),
+                "replicas" => self.member.services.replicas.stop(),
                 "catalogue" => self.member.services.catalogue.stop(),
                 _ => {}
             }

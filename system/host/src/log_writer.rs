@@ -217,7 +217,7 @@ fn look_after<D: Disk>(
             group,
             "it drops log entries for slow followers, which keep an old segment"
         );
-        if !services.eventual.trim(GroupId(group)) {
+        if !services.replicas.trim(GroupId(group)) {
             inbox.request(GroupId(group), Request::Trim);
         }
     }
@@ -258,7 +258,7 @@ fn persist<D: Disk>(
         if let Some(last) = last.filter(|_| waits) {
             inbox.push(Input::Durable(last));
         }
-        services.eventual.durable(durable);
+        services.replicas.durable(durable);
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use quorate_raft::{LogId, Membership, Restored};
 use quorate_storage::engine::{Generations, Limits, LsmEngine, Resources};
 use quorate_storage::{DataDir, Log, LogOptions, Meta, restore_groups};
-use quorate_store::{Applier, DEFAULT_KEYSPACE, KeyspaceKind};
+use quorate_store::{Applier, DEFAULT_KEYSPACE};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -76,7 +76,7 @@ pub struct Survivor {
     pub keyspaces: Vec<RescuedKeyspace>,
     /// The names of the strong keyspaces that only other members keep.
     pub elsewhere: Vec<String>,
-    /// The names of the eventual keyspaces, which a backup cannot have.
+    /// The names of the eventual keyspaces, which are left out: one member may lack keys and acknowledged writes.
     pub eventual: Vec<String>,
     // The fields are dropped in their order: the copy is removed when its files are closed.
     _directory: DataDir,
@@ -140,7 +140,7 @@ impl Survivor {
         let catalogue = keyspaces[0].view.keyspaces().clone();
         for keyspace in catalogue.all() {
             match groups.remove(&keyspace.id) {
-                _ if keyspace.kind == KeyspaceKind::Eventual => {
+                _ if keyspace.kind.is_leaderless() => {
                     eventual.push(keyspace.name.clone());
                 }
                 Some(group) => {

@@ -16,7 +16,7 @@ use crate::peer_set::PeerSet;
 use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
 use crate::slow::SlowLog;
 use crate::stats::Stats;
-use crate::{Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, eventual};
+use crate::{Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, replicas};
 use quorate_base::Dice;
 use quorate_node::catalogue::votes_after;
 use quorate_node::{Config, GroupId, Node, Strong};
@@ -43,8 +43,8 @@ struct Opened<D: Disk> {
     log: Log<D>,
     /// All groups; group 0 is the first one.
     groups: Vec<(GroupId, OpenState, Restored)>,
-    /// The eventual keyspaces.
-    journals: eventual::Journals,
+    /// The leaderless keyspaces.
+    journals: replicas::Journals,
     resources: Resources,
 }
 
@@ -198,7 +198,7 @@ fn open_groups<D: Disk>(
         }
     }
     let mut states = BTreeMap::from([(0, catalogue)]);
-    opened.journals = eventual::read_journals(&opened.log, recovered)?;
+    opened.journals = replicas::read_journals(&opened.log, recovered)?;
     let is_strong = |id: &u64| *id != 0 && !opened.journals.contains_key(&GroupId(*id));
     for id in recovered.groups.keys().copied().filter(is_strong) {
         let path = directory.create_group(id).map_err(say)?;
@@ -253,7 +253,7 @@ fn run<D: Disk>(
         gossip: SharedGossip::new(identity.id, dice.fork(3)),
         stats: stats.clone(),
         catalogue: Arc::default(),
-        eventual: Arc::default(),
+        replicas: Arc::default(),
         tokens: Arc::default(),
         checkpoints: Arc::default(),
         slow: SlowLog::new(options.slow_apply),
@@ -261,7 +261,7 @@ fn run<D: Disk>(
         fatal: fatal.clone(),
     });
     let (groups, restored) = share(opened, &mut dice, &apply_queues, &inbox, &services)?;
-    services.eventual.open_all(journals, &directory, &resources)?;
+    services.replicas.open_all(journals, &directory, &resources)?;
     let catalogue = groups.get(GroupId(0)).expect("every member has it");
     groups.all().iter().for_each(|group| group.quarantine.follow(catalogue.quarantine.is_wrong()));
     let responder = Responder::new(groups.clone());
@@ -288,7 +288,7 @@ fn run<D: Disk>(
             catalogue: catalogue.clone(),
             groups: groups.clone(),
             signal: services.catalogue.clone(),
-            eventual: services.eventual.clone(),
+            replicas: services.replicas.clone(),
             stats,
             fatal: fatal.clone(),
         },
@@ -324,10 +324,10 @@ fn run<D: Disk>(
     });
     let follower = CatalogueThread::new(member.clone(), directory);
     let follower = spawn("catalogue", move || follower.run())?;
-    let eventual = eventual::Thread::new(member.clone(), Clock::start());
-    let eventual = spawn("eventual", move || eventual.run())?;
+    let replicas = replicas::Thread::new(member.clone(), Clock::start());
+    let replicas = spawn("replicas", move || replicas.run())?;
     let mut threads = member.stopping.threads.lock().expect("nobody else has it");
-    threads.extend([("catalogue", follower), ("eventual", eventual)]);
+    threads.extend([("catalogue", follower), ("replicas", replicas)]);
     drop(threads);
     Ok(Host { member, group: catalogue })
 }
@@ -447,7 +447,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         known: known.clone(),
         inbox: shared.inbox.clone(),
         groups: shared.groups.clone(),
-        eventual: shared.eventual.clone(),
+        replicas: shared.replicas.clone(),
         gossip,
         stats: shared.stats.clone(),
         responder,

@@ -54,13 +54,10 @@ fn put_create(
         CREATE[usize::from(has_quorums)]
     });
     put_bytes(out, name.as_bytes());
-    out.put_u8(match kind {
-        KeyspaceKind::Strong => 1,
-        KeyspaceKind::Eventual => 2,
-    });
+    out.put_u8(kind as u8);
     put_settings(out, settings);
     put_members(out, members);
-    if has_quorums || has_conflicts {
+    if has_quorums {
         put_u64(out, u64::from(settings.write));
         put_u64(out, u64::from(settings.read));
     }
@@ -71,11 +68,8 @@ fn put_create(
 
 fn get_create(input: &mut Bytes, format: u8) -> Read<KeyspaceChange> {
     let name = get_text(input, "keyspace name")?;
-    let kind = match get_u8(input, "keyspace kind")? {
-        1 => KeyspaceKind::Strong,
-        2 => KeyspaceKind::Eventual,
-        _ => return Err(Malformed { what: "keyspace kind" }),
-    };
+    let kind = KeyspaceKind::from_number(get_u8(input, "keyspace kind")?);
+    let kind = kind.ok_or(Malformed { what: "keyspace kind" })?;
     let (mut settings, members) = (get_settings(input)?, get_members(input)?);
     if format != CREATE[0] {
         settings.write = get_u32(input, "write quorum")?;
@@ -165,10 +159,16 @@ fn get_place(input: &mut Bytes) -> Read<MemberPlaceChange> {
 pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
     match change {
         KeyspaceChange::Create { name, kind, settings, members } => {
-            put_create(out, (name, *kind), settings, members, change.is_eventual());
+            put_create(
+                out,
+                (name, *kind),
+                settings,
+                members,
+                change.level() >= quorate_store::EVENTUAL_LEVEL,
+            );
         }
         KeyspaceChange::Alter { id, settings } => {
-            let has_quorums = change.is_eventual();
+            let has_quorums = change.level() >= quorate_store::EVENTUAL_LEVEL;
             out.put_u8(ALTER[usize::from(has_quorums)]);
             put_u64(out, *id);
             put_alter(out, settings, has_quorums);

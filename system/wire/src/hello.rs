@@ -26,8 +26,8 @@ pub enum Purpose {
     Learn,
     /// One question about the acceptor's state, see [`crate::compare`].
     Compare,
-    /// Replicas of eventual keyspaces.
-    Eventual,
+    /// Replicas of leaderless keyspaces.
+    Replicas,
     /// Failure detection, see [`crate::gossip`].
     Gossip,
 }
@@ -85,7 +85,7 @@ pub fn put_hello(out: &mut BytesMut, hello: &Hello) {
         Purpose::Probe => 2,
         Purpose::Learn => 3,
         Purpose::Compare => 4,
-        Purpose::Eventual => 5,
+        Purpose::Replicas => 5,
         Purpose::Gossip => 6,
     });
     put_bytes(out, hello.name.as_bytes());
@@ -128,7 +128,7 @@ pub fn get_hello(mut input: Bytes) -> Read<Hello> {
         2 => Purpose::Probe,
         3 => Purpose::Learn,
         4 => Purpose::Compare,
-        5 => Purpose::Eventual,
+        5 => Purpose::Replicas,
         6 => Purpose::Gossip,
         _ => return Err(Malformed { what: "purpose" }),
     };

@@ -6,7 +6,7 @@ use quorate_base::{Dice, Input, Instant, NodeId, Out, Protocol, Ticket};
 use quorate_eventual::{Body, Event, Message, Node, Replica, Request};
 use quorate_node::GroupId;
 use quorate_node::catalogue::{Follower, RunningGroup, Step};
-use quorate_store::{KeyspaceChange, KeyspaceKind, Keyspaces, Layout, MemEngine};
+use quorate_store::{KeyspaceChange, Keyspaces, Layout, MemEngine};
 use std::sync::Arc;
 
 /// The group of the keyspace.
@@ -80,13 +80,13 @@ impl Member {
         let layout = catalogue.get(GROUP.0).expect("the keyspace is never deleted").layout();
         self.step_node(now, Input::Request(Request::Layout(layout)), out);
         let running = self.node.replica().map(|replica| {
-            let (kind, finished) = (KeyspaceKind::Eventual, replica.finished());
-            (GROUP, RunningGroup { kind, finished, ..RunningGroup::default() })
+            let (is_leaderless, finished) = (true, replica.finished());
+            (GROUP, RunningGroup { is_leaderless, finished, ..RunningGroup::default() })
         });
         for step in self.follower.steps(catalogue, (0, 0), &running.into_iter().collect()) {
             match step {
-                Step::OpenEventual { .. } => self.open(&[], now),
-                Step::CloseEventual { .. } => self.is_closing = true,
+                Step::OpenReplica { .. } => self.open(&[], now),
+                Step::CloseReplica { .. } => self.is_closing = true,
                 Step::Remove { .. } => self.removal = Some(out.write(Bytes::new())),
                 Step::Propose { change, .. } => out.event(MemberEvent::Propose(change)),
                 Step::Open { .. } | Step::Request { .. } | Step::Sync => {

@@ -63,6 +63,10 @@ fn plain_keys(world: &World) -> impl Iterator<Item = &Key> {
 fn disturb(world: &mut World) {
     let (node, has_faults) =
         (NodeId(1 + world.dice.below(world.plan.nodes)), !world.plan.schedule.is_empty());
+    let may_be_lost = has_faults
+        && world.plan.seed.is_multiple_of(3)
+        && world.load.clients.uses_majorities
+        && !world.is_up(node);
     match world.dice.below(400) {
         0..12 => world.load.operator.reshape(&mut world.dice),
         12..24 if has_faults => {
@@ -76,16 +80,9 @@ fn disturb(world: &mut World) {
                 .collect();
             world.feed(node, Input::Request(MemberRequest::Node(Request::Suspects(suspects))));
         }
-        44..84
-            if has_faults
-                && world.load.clients.uses_majorities
-                && !world.is_up(node)
-                && world.plan.seed.is_multiple_of(3) =>
-        {
-            if world.load.operator.remove(node) {
-                world.count("lost members");
-                world.retire(node);
-            }
+        44..84 if may_be_lost && world.load.operator.remove(node) => {
+            world.count("lost members");
+            world.retire(node);
         }
         _ => {}
     }

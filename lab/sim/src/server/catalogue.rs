@@ -15,7 +15,7 @@ use quorate_base::NodeId;
 use quorate_node::catalogue::{Follower, LedGroup, RunningGroup, Step};
 use quorate_node::{GroupId, Opening, Request};
 use quorate_raft::{Membership, Restored};
-use quorate_store::{Action, Command, KeyspaceKind, Keyspaces, OpId};
+use quorate_store::{Action, Command, Keyspaces, OpId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,7 +70,7 @@ pub(super) fn follow(world: &mut ServerWorld, node: NodeId) {
             LedGroup::new(raft.term(), app.applied().1, app.view.keyspaces(), configurations)
         });
         let has_leader = raft.is_some_and(|raft| raft.leader().is_some());
-        (GroupId(id), RunningGroup { kind: KeyspaceKind::Strong, has_leader, led, finished: None })
+        (GroupId(id), RunningGroup { has_leader, led, ..RunningGroup::default() })
     };
     let running: BTreeMap<_, _> = host.group_ids().filter(|id| *id != 0).map(running).collect();
     let reached = (host.app().applied().0, host.app().synced());
@@ -92,7 +92,7 @@ fn carry_out(world: &mut ServerWorld, node: NodeId, step: Step) {
         Step::Open { group, log, votes_after } => open(world, node, group, log, votes_after),
         Step::Request { group, request } => world.feed(node, ask_group(group.0, request)),
         // The operator of these worlds creates strong keyspaces only.
-        Step::OpenEventual { .. } | Step::CloseEventual { .. } => {
+        Step::OpenReplica { .. } | Step::CloseReplica { .. } => {
             world.count("groups of eventual keyspaces refused");
         }
         Step::Propose { group, change } => {

@@ -73,6 +73,11 @@ impl Copy {
         }
     }
 
+    /// A peer that has left many questions for one page unanswered.
+    pub fn silent_peer(&self) -> Option<NodeId> {
+        self.tasks.iter().find(|task| task.attempts > 8).map(|task| task.from)
+    }
+
     fn has_work(&self) -> bool {
         !self.tasks.is_empty() || !self.foreign.is_empty()
     }

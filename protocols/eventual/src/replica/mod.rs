@@ -67,7 +67,7 @@ pub struct Start<E> {
 pub struct Replica<E: Engine> {
     id: NodeId,
     layout: Layout,
-    /// The number of partitions that this replica owns.
+    /// The number of partitions whose keys this replica counts. It falls when the sweep has counted the keys after a move.
     share: u64,
     store: Rc<Store<E>>,
     /// The entries that are not durable yet, in their order.
@@ -158,7 +158,8 @@ impl<E: Engine> Replica<E> {
     /// Follows a layout from now on.
     pub(crate) fn adopt(&mut self, layout: &Layout, now: Instant, out: &mut Out<Node<E>>) {
         self.layout = layout.clone();
-        self.share = (0..=u8::MAX).filter(|at| layout.owners(*at).contains(self.id)).count() as u64;
+        self.share = self.share.max(self.owned_partitions());
+        self.sweep = sweep::Sweep::again(&self.sweep);
         // Builds that know no layouts can read everything that is written and sent in epoch 0.
         if layout.epoch > 0 {
             self.write(layout_entry(layout), out);
@@ -214,6 +215,10 @@ impl<E: Engine> Replica<E> {
         let protocols = [self.plain.next_timeout(), self.serial.next_timeout()];
         let upkeep = [self.next_repair(), self.next_copy(), self.sweep.wakes];
         protocols.into_iter().chain(upkeep).flatten().min()
+    }
+
+    fn owned_partitions(&self) -> u64 {
+        (0..=u8::MAX).filter(|at| self.layout.owners(*at).contains(self.id)).count() as u64
     }
 
     fn time_of_day(&self, now: Instant) -> Duration {

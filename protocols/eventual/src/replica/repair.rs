@@ -11,7 +11,7 @@ use quorate_quorum::{KeyRange, Request};
 use std::collections::BTreeSet;
 
 /// After this many failed comparisons in a row, a peer counts as unreachable.
-const FAILURES: u32 = 4;
+const FAILURES: u32 = 3;
 
 /// Another replica of some of the same partitions.
 pub(super) struct Peer {
@@ -102,6 +102,10 @@ impl<E: Engine> Replica<E> {
     }
 
     pub(super) fn unreachable_peer(&self) -> Option<NodeId> {
-        self.peers.iter().find(|(_, peer)| peer.failures >= FAILURES).map(|(node, _)| *node)
+        self.peers
+            .iter()
+            .find(|(_, peer)| peer.failures >= FAILURES)
+            .map(|(node, _)| *node)
+            .or_else(|| self.copy.silent_peer())
     }
 }

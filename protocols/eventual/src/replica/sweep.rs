@@ -55,6 +55,11 @@ pub(super) struct Sweep {
 }
 
 impl Sweep {
+    /// A sweep that begins at the first keys again.
+    pub fn again(last: &Sweep) -> Sweep {
+        Sweep { serial_usage: last.serial_usage, awaits: last.awaits, ..Sweep::default() }
+    }
+
     /// Plans another pass over both sorts of keys, from this time on at the latest.
     pub fn keys_changed(&mut self, at: Instant) {
         (self.plain.again, self.serial.again) = (true, true);
@@ -157,6 +162,7 @@ impl<E: Engine> Replica<E> {
         if sweep.serial.next.is_none() {
             sweep.serial_usage = std::mem::take(&mut sweep.counted);
             sweep.only_read[0] = std::mem::take(&mut sweep.only_read[1]);
+            self.share = self.owned_partitions();
         }
     }
 }

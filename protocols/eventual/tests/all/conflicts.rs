@@ -175,12 +175,13 @@ fn the_bytes_of_operation_ids_stay_the_same() {
     let id = OperationId { client: 7, sequence: 9 };
     let operation = Box::new(SerialOperation::Update(Operation::Delete));
     let ask = Ask::Serial(SerialOperation::Once { id, operation });
-    let asked = Message::Ask(Question { id: 1, key: bytes("k"), ask });
-    let told = Message::Told { id: 1, told: Told::Serial(SerialAnswer::Forgotten) };
-    for (message, expected) in [
+    let asked = quorate_eventual::Body::Ask(Question { id: 1, key: bytes("k"), ask });
+    let told = quorate_eventual::Body::Told { id: 1, told: Told::Serial(SerialAnswer::Forgotten) };
+    for (body, expected) in [
         (asked, &b"\x14\x01\x01k\x02\x03\x07\0\0\0\0\0\0\0\x09\x01\x02\x01\x01"[..]),
         (told, b"\x15\x01\x02\x03"),
     ] {
+        let message = Message { epoch: 0, body };
         assert_eq!(message.encode(), expected);
         assert_eq!(Message::decode(&expected.into()), Ok(message));
     }

@@ -5,9 +5,10 @@
 //!
 //! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same catalogue.
 //!
-//! This file has the types. `settings.rs` has the kinds and what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
+//! This file has the types. `kind.rs` has the kinds, `settings.rs` what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
 //! the format of a keyspace on disk, and `member_place.rs` what placement knows of a member.
 
+mod kind;
 mod member_place;
 mod moves;
 mod partitions;
@@ -15,11 +16,10 @@ mod record;
 mod settings;
 mod table;
 
+pub use kind::KeyspaceKind;
 pub use member_place::{MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange};
 pub use moves::{FormerMember, Stage};
-pub use settings::{
-    Conflicts, EventualError, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange,
-};
+pub use settings::{Conflicts, EventualError, KeyspaceSettings, KeyspaceSettingsChange};
 pub use table::Keyspaces;
 
 use quorate_ring::Layout;
@@ -54,7 +54,7 @@ pub struct Keyspace {
     pub number: u64,
     /// The members that kept it before: see `moves.rs`.
     pub former: BTreeMap<u64, FormerMember>,
-    /// The layout of a partitioned keyspace after its first move: see [`Keyspace::layout`].
+    /// The layout of a leaderless keyspace after its first move: see [`Keyspace::layout`].
     pub assigned: Option<Layout>,
     /// The members that have finished the phase of that layout.
     pub finished: BTreeSet<u64>,
@@ -96,7 +96,7 @@ pub enum KeyspaceChange {
     /// Gives the partitions of a keyspace other owners. The layout comes from [`Layout::moving_to`].
     #[allow(missing_docs)]
     Assign { id: u64, layout: Layout },
-    /// A member of a partitioned keyspace has finished the phase of the layout `epoch`.
+    /// A member of a leaderless keyspace has finished the phase of the layout `epoch`.
     #[allow(missing_docs)]
     Finish { id: u64, member: u64, epoch: u64 },
 }

@@ -3,20 +3,10 @@
 //! The catalogue numbers the [`Layout`]s of such a keyspace. The leader of group 0 begins a move. Each member reports when it has finished a phase of the
 //! move, and the last report begins the next phase. Members that own no partition any more leave as `moves.rs` describes.
 
-use super::{Keyspace, KeyspaceKind};
+use super::Keyspace;
 use crate::StoreError;
 use quorate_base::NodeId;
 use quorate_ring::{Assignment, Layout, Phase};
-
-impl KeyspaceKind {
-    /// True if the keys are spread over the members in partitions. A keyspace of another kind is one consensus group, whose members have all keys.
-    pub fn is_partitioned(self) -> bool {
-        match self {
-            KeyspaceKind::Strong => false,
-            KeyspaceKind::Eventual => true,
-        }
-    }
-}
 
 impl Keyspace {
     /// The owners of each partition. Until the first move, all members own all partitions.
@@ -33,7 +23,7 @@ impl Keyspace {
     /// Begins a move. A layout that was computed from an outdated catalogue has no effect.
     pub(super) fn assign(&mut self, layout: &Layout) -> Result<(), StoreError> {
         let expected = self.layout().moving_to(layout.target().clone(), layout.lost().to_vec());
-        if self.kind.is_partitioned() && *layout == expected {
+        if self.kind.is_leaderless() && *layout == expected {
             self.move_to(layout.target().nodes().iter().map(|node| node.0).collect())?;
             self.set_layout(expected);
         }

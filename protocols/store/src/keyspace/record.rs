@@ -1,31 +1,28 @@
 //! The format of a keyspace on disk.
 
 use super::{Conflicts, FormerMember, Keyspace, KeyspaceKind, KeyspaceSettings, Stage};
-use crate::layout;
+use crate::{EVENTUAL_LEVEL, layout};
 use bytes::{Buf, BufMut};
 use quorate_ring::Layout;
 use std::collections::BTreeMap;
 
-/// The version of the records. Another kind of keyspaces gets another one, which older builds refuse.
+/// The version of the records of strong keyspaces that never moved.
 const STRONG: u8 = 1;
 /// The version of the records of keyspaces that were moved: former members follow.
 const MOVED: u8 = 2;
 /// The version of the records of eventual keyspaces: former members follow, then the quorums.
 const EVENTUAL: u8 = 3;
-/// As [`EVENTUAL`]. The rule for conflicts, the members that have finished a phase, and the layout follow.
+/// As [`EVENTUAL`]. The kind, the rule for conflicts, the members that have finished a phase, and the layout follow.
 const PARTITIONED: u8 = 4;
 
 pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
     let Keyspace { name, kind, settings, members, founders, .. } = keyspace;
-    let version = match kind {
-        KeyspaceKind::Strong if keyspace.number == 0 => STRONG,
-        KeyspaceKind::Strong => MOVED,
-        KeyspaceKind::Eventual
-            if keyspace.assigned.is_none() && settings.conflicts == Conflicts::default() =>
-        {
-            EVENTUAL
-        }
-        KeyspaceKind::Eventual => PARTITIONED,
+    let version = match settings.level(*kind) {
+        _ if keyspace.assigned.is_some() => PARTITIONED,
+        ..EVENTUAL_LEVEL if keyspace.number == 0 => STRONG,
+        ..EVENTUAL_LEVEL => MOVED,
+        EVENTUAL_LEVEL => EVENTUAL,
+        _ => PARTITIONED,
     };
     let mut out = vec![version, u8::from(keyspace.moves), name.len() as u8];
     out.extend_from_slice(name.as_bytes());
@@ -53,6 +50,7 @@ pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
         out.put_u32(settings.read);
     }
     if version == PARTITIONED {
+        out.put_u8(*kind as u8);
         out.put_u8(settings.conflicts as u8);
         out.put_u32(keyspace.finished.len() as u32);
         keyspace.finished.iter().for_each(|member| out.put_u64(*member));
@@ -125,6 +123,7 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
 
 /// Reads the end of a record of the version [`PARTITIONED`].
 fn with_layout(mut keyspace: Keyspace, mut rest: &[u8]) -> Option<Keyspace> {
+    keyspace.kind = KeyspaceKind::from_number(rest.try_get_u8().ok()?)?;
     keyspace.settings.conflicts = Conflicts::from_number(rest.try_get_u8().ok()?)?;
     for _ in 0..rest.try_get_u32().ok()? {
         keyspace.finished.insert(rest.try_get_u64().ok()?);

@@ -1,18 +1,9 @@
-//! What an operator decides about a keyspace: its kind and its settings.
+//! What an operator decides about a keyspace.
 
-use super::{Keyspace, KeyspaceChange};
-use crate::StoreError;
+use super::{Keyspace, KeyspaceChange, KeyspaceKind};
+use crate::downgrade::PLACE_LEVEL;
+use crate::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, StoreError};
 use std::fmt;
-
-/// The consistency of a keyspace.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum KeyspaceKind {
-    /// One Raft group with etcd's semantics: linearizable.
-    #[default]
-    Strong,
-    /// Replicas without a leader. Each takes writes, and all of them converge.
-    Eventual,
-}
 
 /// How an eventual keyspace resolves concurrent puts to one key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -123,10 +114,17 @@ EventualError::Used { name } => write!(
 }
 
 impl KeyspaceSettings {
-    /// True if builds below [`PARTITION_LEVEL`](crate::PARTITION_LEVEL) do not have these settings for this kind.
-    pub(super) fn needs_partition_level(&self, kind: KeyspaceKind) -> bool {
+    /// The level of the first builds that have these settings for this kind.
+    pub(super) fn level(&self, kind: KeyspaceKind) -> u32 {
         let has_limits = self.max_bytes > 0 || self.max_keys > 0 || self.max_requests > 0;
-        self.conflicts != Conflicts::default() || kind.is_partitioned() && has_limits
+        if self.conflicts != Conflicts::default() || kind.is_leaderless() && has_limits {
+            return kind.level().max(PARTITION_LEVEL);
+        }
+        kind.level().max(if self.write > 0 || self.read > 0 {
+            EVENTUAL_LEVEL
+        } else {
+            KEYSPACE_LEVEL
+        })
     }
 
     /// These settings after a change.
@@ -158,7 +156,20 @@ impl Keyspace {
     }
 
     fn quorum(&self, setting: u32) -> usize {
-        if setting == 0 { self.copies() / 2 + 1 } else { setting as usize }
+        self.fixed_quorum(setting).unwrap_or(self.copies() / 2 + 1)
+    }
+
+    /// The number of replicas that the setting `write` or `read` asks for at the moment; `None` for a majority.
+    ///
+    /// Quorums that overlap among fewer replicas need not overlap among more. So they are at least majorities until a keyspace has lost its surplus replicas.
+    pub fn fixed_quorum(&self, setting: u32) -> Option<usize> {
+        let KeyspaceSettings { replicas, write, read, .. } = self.settings;
+        let size = |setting| if setting == 0 { replicas / 2 + 1 } else { setting };
+        let is_shrinking = replicas > 0 && self.copies() > replicas as usize;
+        if is_shrinking && size(write) + size(read) > replicas {
+            return (setting > size(0)).then(|| (setting as usize).max(self.copies() / 2 + 1));
+        }
+        (setting > 0).then_some(setting as usize)
     }
 
     /// Checks the settings that depend on the kind.
@@ -193,33 +204,25 @@ impl Keyspace {
 }
 
 impl KeyspaceChange {
-    /// True for a change that builds below [`PARTITION_LEVEL`](crate::PARTITION_LEVEL) cannot read, or would refuse.
-    pub fn needs_partition_level(&self) -> bool {
-        if let KeyspaceChange::Create { kind, settings, .. } = self {
-            return settings.needs_partition_level(*kind);
-        }
-        matches!(self, KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. })
-    }
-
-    /// True for a change that names the eventual kind or a setting that only this kind has. Builds below [`EVENTUAL_LEVEL`](crate::EVENTUAL_LEVEL) cannot read
-    /// it.
-    pub fn is_eventual(&self) -> bool {
+    /// The level of the first builds that can read and apply this change.
+    pub fn level(&self) -> u32 {
         match self {
-            KeyspaceChange::Create { kind, settings, .. } => {
-                *kind == KeyspaceKind::Eventual || settings.write > 0 || settings.read > 0
+            KeyspaceChange::Create { kind, settings, .. } => settings.level(*kind),
+            KeyspaceChange::Alter { settings, .. }
+                if settings.write.or(settings.read).is_some() =>
+            {
+                EVENTUAL_LEVEL
             }
-            KeyspaceChange::Alter { settings, .. } => {
-                settings.write.is_some() || settings.read.is_some()
-            }
-            KeyspaceChange::Place { .. }
+            KeyspaceChange::Alter { .. }
+            | KeyspaceChange::Place { .. }
             | KeyspaceChange::Settle { .. }
-            | KeyspaceChange::Move { .. }
+            | KeyspaceChange::Delete { .. } => KEYSPACE_LEVEL,
+            KeyspaceChange::Move { .. }
             | KeyspaceChange::Reach { .. }
             | KeyspaceChange::Leave { .. }
             | KeyspaceChange::Adopt { .. }
-            | KeyspaceChange::Delete { .. }
-            | KeyspaceChange::Member { .. } => false,
-            KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. } => true,
+            | KeyspaceChange::Member { .. } => PLACE_LEVEL,
+            KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. } => PARTITION_LEVEL,
         }
     }
 }

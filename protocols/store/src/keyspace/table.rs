@@ -2,11 +2,11 @@
 
 use super::record::{decode, encode};
 use super::{
-    DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, KeyspaceKind, MAX_KEYSPACE_NAME,
-    MAX_KEYSPACES, MemberPlace,
+    DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, MAX_KEYSPACE_NAME, MAX_KEYSPACES,
+    MemberPlace,
 };
 use crate::applier::Applier;
-use crate::downgrade::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
+use crate::downgrade::{KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
 use crate::engine::{Engine, EngineError, EngineRead};
 use crate::layout::{self, KEYSPACE};
 use crate::reader::ReadError;
@@ -84,10 +84,8 @@ impl Keyspaces {
             return Err(StoreError::KeyspacesUsed);
         }
         let is_unreadable = |keyspace: &&Keyspace| {
-            let is_new = keyspace.assigned.is_some()
-                || keyspace.settings.needs_partition_level(keyspace.kind);
-            keyspace.kind == KeyspaceKind::Eventual
-                && level < if is_new { PARTITION_LEVEL } else { EVENTUAL_LEVEL }
+            let has_new_layout = keyspace.assigned.is_some() && level < PARTITION_LEVEL;
+            has_new_layout || level < keyspace.settings.level(keyspace.kind)
         };
         if let Some(keyspace) = self.all().find(is_unreadable) {
             return Err(EventualError::Used { name: keyspace.name.clone() }.into());
@@ -107,7 +105,7 @@ impl Keyspaces {
             KeyspaceChange::Create { name, kind, settings, members } => {
                 let (name, members) = (name.clone(), distinct(members)?);
                 let (kind, settings) = (*kind, settings.clone());
-                let founders = if kind.is_partitioned() { Vec::new() } else { members.clone() };
+                let founders = if kind.is_leaderless() { Vec::new() } else { members.clone() };
                 let new =
                     Keyspace { name, kind, settings, members, founders, ..Keyspace::default() };
                 Ok(Changed::Keyspace(self.create(new)?))

@@ -7,7 +7,7 @@ use std::ffi::OsString;
 use clap::Subcommand;
 use quorate_client::etcd::etcdserverpb::alarm_request::AlarmAction;
 use quorate_client::etcd::etcdserverpb::{AlarmMember, AlarmRequest, AlarmResponse, AlarmType};
-use quorate_client::native::{KeyspaceInfo, KeyspaceKind, KeyspaceListRequest};
+use quorate_client::native::{KeyspaceInfo, KeyspaceListRequest};
 use quorate_client::{Client, Error};
 
 use super::failure::Failure;
@@ -52,7 +52,7 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
         // Servers without keyspaces do not know the call.
         let list = client.keyspace_list(KeyspaceListRequest {}).await.unwrap_or_default();
         let has_alarms = |keyspace: &&KeyspaceInfo| {
-            keyspace.id != 0 && keyspace.kind() != KeyspaceKind::Eventual
+            keyspace.id != 0 && !quorate_store::KeyspaceKind::from(keyspace.kind()).is_leaderless()
         };
         for keyspace in list.keyspaces.iter().filter(has_alarms) {
             let found = async {

@@ -130,7 +130,7 @@ impl Forecast {
     ) -> Forecast {
         let (name, replicas) =
             (keyspace.name.clone(), keyspace.settings.unwrap_or_default().replicas.max(1) as usize);
-        let next = match KeyspaceKind::from(keyspace.kind()).is_partitioned() {
+        let next = match KeyspaceKind::from(keyspace.kind()).is_leaderless() {
             true => placement.assignment(&name, replicas),
             false => {
                 Assignment::everywhere(placement.owners(&name, replicas).into_iter().map(NodeId))

@@ -36,8 +36,8 @@ pub struct Services {
     pub stats: Arc<Stats>,
     /// Wakes the thread that follows the catalogue.
     pub catalogue: Arc<CatalogueSignal>,
-    /// The eventual keyspaces of this member.
-    pub eventual: Arc<crate::eventual::Groups>,
+    /// The leaderless keyspaces of this member.
+    pub replicas: Arc<crate::replicas::Replicas>,
     /// Simple tokens of users who logged in.
     pub tokens: Arc<crate::Tokens>,
     /// Applied checkpoints of the members' audit logs.

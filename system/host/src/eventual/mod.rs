@@ -1,265 +1,223 @@
-//! Eventual keyspaces: replicas without a leader, each in a node of `quorate-eventual`.
-//!
-//! One thread runs the nodes of all eventual keyspaces ([`thread`]). It is not the core, because a node reads the keys that it merges, and a slow disk
-//! must not delay consensus. The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of its
-//! entries are 0. The entries stay in the log until the state engine has their effects on disk.
-//!
-//! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
+//! Requests of clients to an eventual keyspace. This file has those for single keys; `replicas/` runs the keyspace.
 
-mod handle;
-mod journal;
 mod rule;
-mod thread;
 mod whole;
 
-pub use handle::{Eventual, Waiting, time_of_day};
-pub(crate) use journal::{Journals, read_journals};
 pub use quorate_eventual::{
     Answer, ExpireIf, Expiry, Kind, MAX_REPLICAS, OnlyIf, Operation, Refusal, SerialAnswer,
     SerialOperation, Value,
 };
 pub use quorate_quorum::{KeyState, Usage};
 pub use rule::{Context, MAX_SIBLINGS, OperationId, Rule, rule_of};
-pub(crate) use thread::Thread;
 
-use arc_swap::ArcSwap;
+use crate::replicas::{Group, Replicas};
+use crate::{Failure, Host};
 use bytes::Bytes;
-use quorate_base::{Input, NodeId, Ticket};
-use quorate_eventual::{Message, Request, Told};
+use quorate_base::NodeId;
+use quorate_eventual::{Ask, Limit, Question, Request, Told, read};
 use quorate_node::GroupId;
-use quorate_node::catalogue::RunningGroup;
-use quorate_ring::Layout;
-use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
-use quorate_storage::{DataDir, WITHOUT_ITS_DATA};
-use quorate_store::{Keyspace, KeyspaceKind};
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
-use std::sync::{Arc, Mutex, MutexGuard};
-use tokio::sync::{Notify, oneshot};
+use quorate_quorum::HybridStamp;
+use quorate_ring::{Owners, hashed};
+use quorate_store::{KeyspaceKind, PARTITION_LEVEL};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::sync::oneshot;
 
-type Node = quorate_eventual::Node<Cached<LsmEngine>>;
+/// The most requests of clients that wait for one keyspace.
+const MAX_PENDING: usize = 100_000;
 
-/// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
-const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
-
-/// What clients and the thread share of one keyspace.
-struct Group {
-    id: GroupId,
-    published: ArcSwap<Published>,
-    /// The number of questions that wait for their answers.
-    pending: AtomicUsize,
-    /// The id of the next question.
-    next: AtomicU64,
+/// An eventual keyspace, for its clients. Cheap to clone.
+#[derive(Clone)]
+pub struct Eventual {
+    replicas: Arc<Replicas>,
+    group: Arc<Group>,
+    /// R and W of requests that do not choose.
+    quorums: (usize, usize),
+    /// All requests are for serial keys.
+    is_serial: bool,
+    /// The rule for concurrent puts; `None` lets the last writer win.
+    rule: Option<Rule>,
+    /// This member.
+    me: NodeId,
+    /// The level of the cluster, as far as eventual keyspaces depend on it.
+    level: u32,
 }
 
-/// What clients read without the thread.
-struct Published {
-    layout: Layout,
-    /// The newest durable state of the replica; `None` if this member has no replica.
-    view: Option<Cached<View>>,
-    /// The size of the replica.
-    usage: Usage,
+/// The time of day.
+pub fn time_of_day() -> Duration {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-/// A replica on its way to the thread.
-struct Opened {
-    id: GroupId,
-    engine: LsmEngine,
-    /// The number of the last write that the engine has.
-    applied: u64,
-    /// The writes of the journal that the engine lacks.
-    tail: Vec<Bytes>,
-    /// The number of the last write in the journal.
-    last: u64,
-    /// The engine's directory.
-    generations: Generations,
-}
-
-/// What the thread has to do for one keyspace.
-#[derive(Default)]
-struct Inbox {
-    inputs: Vec<Input<Node>>,
-    /// The clients of the questions among the inputs, by the ids of the questions.
-    clients: Vec<(u64, oneshot::Sender<Told>)>,
-}
-
-/// What the thread has to do.
-#[derive(Default)]
-struct Work {
-    inboxes: BTreeMap<GroupId, Inbox>,
-    opened: Vec<Opened>,
-    closed: Vec<GroupId>,
-    /// Groups whose journals keep old segments of the log.
-    trims: BTreeSet<GroupId>,
-    suspects: Option<BTreeSet<NodeId>>,
-    is_due: bool,
-    stop: bool,
-}
-
-impl Work {
-    fn push(&mut self, group: GroupId, input: Input<Node>) {
-        self.inboxes.entry(group).or_default().inputs.push(input);
-    }
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("no holder of this lock panics")
-}
-
-/// The eventual keyspaces that this member keeps, and those that its clients use.
-#[derive(Default)]
-pub struct Groups {
-    used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
-    /// The open replicas, each with the last epoch whose phase it has finished.
-    replicas: Mutex<BTreeMap<GroupId, Option<u64>>>,
-    work: Mutex<Work>,
-    wake: Notify,
-}
-
-impl Groups {
-    /// Adds work, unless the thread has stopped.
-    fn give(&self, change: impl FnOnce(&mut Work)) {
-        let mut work = locked(&self.work);
-        if !work.stop {
-            change(&mut work);
-        }
-        let was_due = std::mem::replace(&mut work.is_due, true);
-        drop(work);
-        if !was_due {
-            self.wake.notify_one();
-        }
-    }
-
-    fn take(&self) -> Work {
-        let mut work = locked(&self.work);
-        let stop = work.stop;
-        std::mem::replace(&mut *work, Work { stop, ..Work::default() })
-    }
-
-    fn ask(&self, group: GroupId, request: Request, client: (u64, oneshot::Sender<Told>)) {
-        self.give(|work| {
-            let inbox = work.inboxes.entry(group).or_default();
-            inbox.inputs.push(Input::Request(request));
-            inbox.clients.push(client);
-        });
-    }
-
-    fn group(&self, keyspace: &Keyspace) -> Arc<Group> {
-        let id = GroupId(keyspace.id);
-        let new = || {
-            let published =
-                Published { layout: keyspace.layout(), view: None, usage: Usage::default() };
-            let published = ArcSwap::from_pointee(published);
-            Arc::new(Group { id, published, pending: 0.into(), next: 1.into() })
-        };
-        locked(&self.used).entry(id).or_insert_with(new).clone()
-    }
-
-    /// The groups of which this member has a replica.
-    pub fn running(&self) -> Vec<(GroupId, RunningGroup)> {
-        let kind = KeyspaceKind::Eventual;
-        let running = |finished| RunningGroup { kind, finished, ..RunningGroup::default() };
-        locked(&self.replicas).iter().map(|(id, finished)| (*id, running(*finished))).collect()
-    }
-
-    /// Lets the thread look for new layouts and limits.
-    pub fn catalogue_changed(&self) {
-        self.give(|_| {});
-    }
-
-    /// Names the members that gossip suspects. Routing avoids them, and writes leave hints for them at once.
-    pub fn suspect(&self, suspects: BTreeSet<NodeId>) {
-        self.give(|work| work.suspects = Some(suspects));
-    }
-
-    /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of the first one.
-    ///
-    /// # Errors
-    /// A sentence for the operator.
-    pub fn open(
-        &self,
-        id: GroupId,
-        path: &Path,
-        resources: &Resources,
-        (first, tail): (u64, Vec<Bytes>),
-    ) -> Result<(), String> {
-        let say = |error: &dyn std::fmt::Display| format!("the state of {id}: {error}");
-        let generations = Generations::open_with(path, ENGINE, resources).map_err(|e| say(&e))?;
-        let engine = generations.open_current().map_err(|e| say(&e))?;
-        let applied = engine.mark();
-
-        let last = (first + tail.len() as u64).saturating_sub(1).max(applied);
-        if first > applied + 1 {
-            return Err(format!(
-                "the journal of {id} begins with write {first}, but the state ends with {applied}: {WITHOUT_ITS_DATA}"
-            ));
-        }
-        // The engine has the first ones already.
-        let known = (applied + 1).saturating_sub(first) as usize;
-        let tail = tail.into_iter().skip(known).collect();
-        locked(&self.replicas).insert(id, None);
-        let opened = Opened { id, engine, applied, tail, last, generations };
-        self.give(|work| work.opened.push(opened));
-        Ok(())
-    }
-
-    /// Opens all groups that the log has.
-    ///
-    /// # Errors
-    /// A sentence for the operator.
-    pub fn open_all(
-        &self,
-        journals: Journals,
-        directory: &DataDir,
-        resources: &Resources,
-    ) -> Result<(), String> {
-        for (id, journal) in journals {
-            let path = directory.create_group(id.0).map_err(|error| error.to_string())?;
-            self.open(id, &path, resources, journal)?;
-        }
-        Ok(())
-    }
-
-    /// Ends the work of a group. [`crate::catalogue::CatalogueSignal::ended`] follows.
-    pub fn close(&self, id: GroupId) {
-        locked(&self.replicas).remove(&id);
-        self.give(|work| work.closed.push(id));
-    }
-
-    /// These writes are durable, and those before them.
-    pub fn durable(&self, writes: Vec<(GroupId, Ticket)>) {
-        if !writes.is_empty() {
-            self.give(|work| {
-                for (group, ticket) in writes {
-                    work.push(group, Input::Durable(ticket));
-                }
-            });
-        }
-    }
-
-    /// Asks a group to free its journal. False if it is not an eventual keyspace.
-    pub fn trim(&self, id: GroupId) -> bool {
-        let is_open = locked(&self.replicas).contains_key(&id);
-        if is_open {
-            self.give(|work| {
-                work.trims.insert(id);
-            });
-        }
-        is_open
-    }
-
-    /// Passes messages of another member to the groups.
-    pub fn receive(&self, from: NodeId, messages: Vec<(GroupId, Message)>) {
-        self.give(|work| {
-            for (group, message) in messages {
-                work.push(group, Input::Received { from, message });
+impl Host {
+    /// An eventual keyspace, by its group. Requests for keys that this member does not own go to their owners. `None` for any other group.
+    pub fn eventual(&self, group: GroupId) -> Option<Eventual> {
+        let replicas = self.member.services.replicas.clone();
+        let catalogue = self.catalogue();
+        let keyspace =
+            catalogue.keyspaces().get(group.0).filter(|it| it.kind == KeyspaceKind::Eventual)?;
+        let level = if keyspace.assigned.is_some() { PARTITION_LEVEL } else { self.level() };
+        // The number of replicas may change while a request runs, so the replicas compute a majority themselves.
+        let quorum = |setting, size| {
+            if keyspace.fixed_quorum(setting).is_none() && level >= PARTITION_LEVEL {
+                Owners::MAJORITY
+            } else {
+                size
             }
-        });
+        };
+        let read = quorum(keyspace.settings.read, keyspace.read_quorum());
+        let quorums = (read, quorum(keyspace.settings.write, keyspace.write_quorum()));
+        let (group, rule, me) = (replicas.group(keyspace), rule_of(keyspace), self.member.id);
+        Some(Eventual { replicas, group, quorums, is_serial: false, rule, me, level })
+    }
+}
+
+impl Eventual {
+    /// The serial keys of the same keyspace. Requests do not choose R and W: each needs a majority.
+    pub fn serial(self) -> Eventual {
+        Eventual { is_serial: true, ..self }
     }
 
-    /// Asks the thread to end.
-    pub fn stop(&self) {
-        self.give(|work| work.stop = true);
+    /// Begins to read a key, merged from as many replicas as the keyspace or the caller says.
+    ///
+    /// # Errors
+    /// Too many requests wait.
+    pub fn begin_read(&self, key: &[u8], answers: Option<usize>) -> Result<Reading, Failure> {
+        if self.is_serial {
+            return self.begin_serial(key, SerialOperation::Read).map(Reading::Asked);
+        }
+        let answers = answers.unwrap_or(self.quorums.0);
+        let (published, key) = (self.group.published.load(), hashed(key));
+        let owners = published.layout.owners_of(&key);
+        let is_enough = (answers == 1 || answers == Owners::MAJORITY)
+            && owners.is_quorum(answers, |node| node == self.me);
+        if let Some(view) = published.view.as_ref().filter(|_| is_enough) {
+            return read(view, &key)
+                .map(Reading::Local)
+                .map_err(|error| Failure::State(error.to_string()));
+        }
+        self.begin(None, key.into(), Ask::Read { answers }).map(Reading::Asked)
+    }
+
+    /// Begins an operation on a key. Two unanswered operations on one key may be performed in either order.
+    ///
+    /// # Errors
+    /// Too many requests wait.
+    pub fn begin_update(
+        &self,
+        key: &[u8],
+        operation: Operation,
+        quorums: (Option<usize>, Option<usize>),
+    ) -> Result<Waiting, Failure> {
+        if self.is_serial {
+            return self.begin_serial(key, SerialOperation::Update(operation));
+        }
+        let answers = quorums.0.unwrap_or(self.quorums.0);
+        let acks = quorums.1.unwrap_or(self.quorums.1);
+        let operation = operation.under(self.rule);
+        self.begin(None, hashed(key).into(), Ask::Update { operation, answers, acks })
+    }
+
+    /// Begins an operation on a serial key. All of them together are linearizable, whichever member takes them.
+    ///
+    /// # Errors
+    /// Too many requests wait.
+    pub fn begin_serial(&self, key: &[u8], operation: SerialOperation) -> Result<Waiting, Failure> {
+        self.begin(None, hashed(key).into(), Ask::Serial(operation))
+    }
+
+    /// Begins a question for an owner of a hashed key, or for the replica on one member.
+    fn begin(&self, member: Option<NodeId>, key: Bytes, ask: Ask) -> Result<Waiting, Failure> {
+        if self.group.pending.load(Ordering::Relaxed) >= MAX_PENDING {
+            return Err(Failure::TooManyRequests { limit: MAX_PENDING });
+        }
+        self.group.pending.fetch_add(1, Ordering::Relaxed);
+        let id = self.group.next.fetch_add(1, Ordering::Relaxed);
+        let (question, (sender, answer)) = (Question { id, key, ask }, oneshot::channel());
+        let request = match member {
+            Some(member) => Request::AskNode(member, question),
+            None => Request::Ask(question),
+        };
+        self.replicas.ask(self.group.id, request, (id, sender));
+        Ok(Waiting(answer))
+    }
+}
+
+/// A read that has begun.
+#[allow(clippy::large_enum_variant)] // A box would cost each local read an allocation.
+pub enum Reading {
+    /// The replica of this member was enough.
+    Local(Option<KeyState<Value>>),
+    /// Other replicas are asked.
+    Asked(Waiting),
+}
+
+impl Reading {
+    /// The state of the key.
+    ///
+    /// # Errors
+    /// As [`Waiting::state`].
+    pub async fn state(self) -> Result<Option<KeyState<Value>>, Failure> {
+        match self {
+            Reading::Local(state) => Ok(state),
+            Reading::Asked(waiting) => waiting.state().await,
+        }
+    }
+}
+
+/// A request that has begun.
+pub struct Waiting(oneshot::Receiver<Told>);
+
+impl Waiting {
+    /// The answer of an operation.
+    ///
+    /// # Errors
+    /// Fewer replicas than W have the result on disk in time. It may still spread.
+    pub async fn answer(self) -> Result<Answer, Failure> {
+        match self.0.await {
+            Ok(Told::Answer(answer) | Told::Serial(SerialAnswer::Answer(answer))) => Ok(answer),
+            other => Err(failure(other)),
+        }
+    }
+
+    /// The answer of an operation on a serial key.
+    ///
+    /// # Errors
+    /// Too few replicas answered in time. The operation may still take effect.
+    pub async fn serial(self) -> Result<SerialAnswer, Failure> {
+        match self.0.await {
+            Ok(Told::Serial(answer)) => Ok(answer),
+            other => Err(failure(other)),
+        }
+    }
+
+    /// The state of a key that was read.
+    ///
+    /// # Errors
+    /// Fewer replicas than R answered in time.
+    pub async fn state(self) -> Result<Option<KeyState<Value>>, Failure> {
+        match self.0.await {
+            Ok(Told::State(state)) => Ok(state),
+            Ok(Told::Serial(SerialAnswer::Value(value))) => {
+                Ok(value.map(|value| KeyState::written(HybridStamp::default(), Some(value))))
+            }
+            other => Err(failure(other)),
+        }
+    }
+}
+
+/// The failure for an answer that its request did not expect.
+fn failure(told: Result<Told, oneshot::error::RecvError>) -> Failure {
+    match told {
+        Ok(Told::Refused(quorate_quorum::Refusal::Quorum { needed, replicas })) => {
+            Failure::TooFewReplicas { needed, replicas }
+        }
+        Ok(Told::Moved) => Failure::NotServed,
+        Ok(Told::Full(Limit::Keys(limit))) => Failure::Full { limit, unit: "keys" },
+        Ok(Told::Full(Limit::Bytes(limit))) => Failure::Full { limit, unit: "bytes" },
+        Ok(Told::Refused(refusal)) => Failure::State(refusal.to_string()),
+        Ok(Told::OtherSort { is_serial }) => Failure::OtherSort { is_serial },
+        Ok(_) => Failure::Timeout,
+        Err(_) => Failure::Stopped,
     }
 }

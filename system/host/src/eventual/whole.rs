@@ -1,7 +1,6 @@
 //! Requests that concern a whole eventual keyspace: scans, backups, sizes and synchronization.
 
-use super::handle::failure;
-use super::{Eventual, KeyState, Usage, Value};
+use super::{Eventual, KeyState, Usage, Value, failure};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
 use quorate_base::NodeId;
@@ -186,12 +185,6 @@ impl Eventual {
         }
         let copies = layout.current.copies() as u64;
         Some(Usage { keys: sum.keys.div_ceil(copies), bytes: sum.bytes.div_ceil(copies) })
-    }
-
-    /// The size of this member's replica, if it has one.
-    pub fn local_usage(&self) -> Option<Usage> {
-        let published = self.group.published.load();
-        published.view.as_ref().map(|_| published.usage)
     }
 
     fn layout(&self) -> Layout {

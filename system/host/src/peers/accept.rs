@@ -3,15 +3,14 @@
 use super::compare::{self, Responder};
 use super::stream::{PeerStream, host_of};
 use super::{GREETING_TIMEOUT, Identity, KnownPeer, KnownPeers, malformed, read_frame};
-use crate::eventual;
 use crate::group::Groups;
 use crate::half_open::{HalfOpen, Place};
 use crate::inbox::{Inbox, ReadWaiter};
 use crate::peer_set::{PeerSet, address_of};
+use crate::replicas;
 use crate::stats::Stats;
 use bytes::{Buf, BytesMut};
 use quorate_base::{Input, NodeId};
-use quorate_eventual::Message;
 use quorate_node::learning::{AnswerPolicy, teaches};
 use quorate_node::{Admission, GroupId, IncomingPeer, Request};
 use quorate_raft as raft;
@@ -62,8 +61,8 @@ pub struct Acceptor {
     pub inbox: Arc<Inbox>,
     /// The groups of this member.
     pub groups: Arc<Groups>,
-    /// The eventual keyspaces of this member.
-    pub eventual: Arc<eventual::Groups>,
+    /// The leaderless keyspaces of this member.
+    pub replicas: Arc<replicas::Replicas>,
     /// The queue of the task that gossips.
     pub gossip: mpsc::Sender<(NodeId, quorate_swim::Message)>,
     /// The counters of received bytes.
@@ -151,7 +150,7 @@ impl Acceptor {
                 Purpose::Probe | Purpose::Learn => Ok(()),
                 Purpose::Compare => compare::answer(&self.responder, stream, buffer).await,
                 Purpose::Bulk => self.receive_messages(hello.from, stream, buffer).await,
-                Purpose::Eventual => self.receive_eventual(hello.from, stream, buffer).await,
+                Purpose::Replicas => self.receive_for_replicas(hello.from, stream, buffer).await,
                 Purpose::Gossip => self.receive_gossip(hello.from, stream, buffer).await,
                 Purpose::Messages => {
                     self.peer_connected(&hello);
@@ -348,23 +347,23 @@ impl Acceptor {
         Ok(())
     }
 
-    /// Passes a peer's messages to the eventual keyspaces until the connection ends.
-    async fn receive_eventual(
+    /// Passes a peer's messages to the leaderless keyspaces until the connection ends.
+    async fn receive_for_replicas(
         &self,
         from: NodeId,
         mut stream: PeerStream,
         mut buffer: BytesMut,
     ) -> io::Result<()> {
-        let broken = |_| malformed(Malformed { what: "message of an eventual keyspace" });
+        let broken = |_| malformed(Malformed { what: "message of a leaderless keyspace" });
         let stats = self.stats.peer(from);
         loop {
             let mut received = Vec::new();
             while let Some(mut body) = get_frame(&mut buffer).map_err(malformed)? {
                 let group = GroupId(body.try_get_u64().map_err(io::Error::other)?);
-                received.push((group, Message::decode(&body).map_err(broken)?));
+                received.push((group, body));
             }
             if !received.is_empty() {
-                self.eventual.receive(from, received);
+                self.replicas.receive(from, &received).map_err(broken)?;
             }
             if self.peer_set.is_out(from) {
                 return Ok(());

@@ -15,9 +15,7 @@
 
 use quorate_base::NodeId;
 use quorate_storage::files;
-use quorate_store::{
-    Action, Caller, EVENTUAL_LEVEL, KeyspaceChange, PARTITION_LEVEL, RIGHTS_LEVEL,
-};
+use quorate_store::{Action, Caller, RIGHTS_LEVEL};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -65,16 +63,7 @@ pub fn needed(caller: &Caller, action: &Action) -> u32 {
             2
         }
         Action::Downgrade(_) => 3,
-        Action::Keyspace(change) if change.needs_partition_level() => PARTITION_LEVEL,
-        Action::Keyspace(change) if change.is_eventual() => EVENTUAL_LEVEL,
-        Action::Keyspace(
-            KeyspaceChange::Move { .. }
-            | KeyspaceChange::Reach { .. }
-            | KeyspaceChange::Leave { .. }
-            | KeyspaceChange::Adopt { .. }
-            | KeyspaceChange::Member { .. },
-        ) => 5,
-        Action::Keyspace(_) => 4,
+        Action::Keyspace(change) => change.level(),
     };
     let by_caller = if *caller == Caller::default() { OLDEST } else { 2 };
     by_action.max(by_caller)
@@ -176,7 +165,9 @@ mod tests {
 
     #[test]
     fn only_changes_of_eventual_keyspaces_need_their_level() {
-        use quorate_store::{KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange};
+        use quorate_store::{
+            KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange,
+        };
         let create = |kind, write| {
             let settings = KeyspaceSettings { write, ..Default::default() };
             KeyspaceChange::Create { name: "a".to_owned(), kind, settings, members: vec![1] }

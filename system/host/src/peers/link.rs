@@ -55,7 +55,7 @@ impl Link {
         })
     }
 
-    /// Adds a message to the buffer for the next flush. Without a connection the message is lost, unless the link is for eventual keyspaces or gossip: then it waits
+    /// Adds a message to the buffer for the next flush. Without a connection the message is lost, unless the link is for leaderless keyspaces or gossip: then it waits
     /// for the end of the next attempt to connect. Otherwise the first requests after a start would wait for answers that never come.
     pub fn queue(&self, message: &Tagged<Message>) {
         self.queue_with(|buffer| put_frame(buffer, message));
@@ -64,7 +64,7 @@ impl Link {
     /// The same for a frame that `put` appends.
     pub fn queue_with(&self, put: impl FnOnce(&mut BytesMut)) {
         let mut buffer = self.buffer.borrow_mut();
-        let is_kept = matches!(self.purpose, Purpose::Eventual | Purpose::Gossip)
+        let is_kept = matches!(self.purpose, Purpose::Replicas | Purpose::Gossip)
             || self.stream.borrow().is_some();
         if is_kept && buffer.len() < MAX_BUFFERED {
             put(&mut buffer);

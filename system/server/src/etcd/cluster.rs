@@ -98,7 +98,7 @@ impl ClusterService {
         let is_up = |other: &&u64| **other != id && self.is_connected(NodeId(**other));
         let runs = self.is_connected(NodeId(id));
         let needs = |keyspace: &&Keyspace| {
-            if keyspace.kind.is_partitioned() {
+            if keyspace.kind.is_leaderless() {
                 return false;
             }
             // Only its founders can begin the group of a new keyspace.
@@ -150,7 +150,7 @@ impl ClusterService {
                 owners.contains(&id) && missing.count() >= copies
             })
         };
-        let mut partitioned = view.keyspaces().all().filter(|it| it.kind.is_partitioned());
+        let mut partitioned = view.keyspaces().all().filter(|it| it.kind.is_leaderless());
         let Some(keyspace) = partitioned.find(is_at_risk) else { return Ok(()) };
         let way_out = match runs {
             true => format!("drain it first (quorate member drain {:x})", id.0),

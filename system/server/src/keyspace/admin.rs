@@ -26,7 +26,7 @@ use tonic::{Request, Response, Status};
 /// How long a creation waits until the keyspace can be used.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// How long a creation waits until a partitioned keyspace is spread over all members.
+/// How long a creation waits until a leaderless keyspace is spread over all members.
 const SPREAD_PATIENCE: Duration = Duration::from_secs(2);
 
 /// How long a description waits for the sizes of all replicas of an eventual keyspace.
@@ -55,7 +55,7 @@ impl KeyspaceService {
         keyspace: &Keyspace,
     ) -> Result<Option<KeyspaceClient<Keeper>>, Status> {
         let is_here = keyspace.id == 0
-            || keyspace.kind.is_partitioned()
+            || keyspace.kind.is_leaderless()
             || self.service.host.keyspace(GroupId(keyspace.id)).is_some();
         let known = Known::of(request);
         let is_forwarded = request.metadata().contains_key(FORWARDED);
@@ -96,7 +96,7 @@ impl KeyspaceService {
         let here = self.service.host.keyspace(GroupId(keyspace.id));
         let leader = here.as_ref().and_then(|here| here.status().leader);
         let members = self.service.host.members();
-        let layout = keyspace.kind.is_partitioned().then(|| keyspace.layout());
+        let layout = keyspace.kind.is_leaderless().then(|| keyspace.layout());
         let owns = |id, partition| {
             layout.as_ref().is_some_and(|it| it.current.owners(partition).contains(&NodeId(id)))
         };
@@ -164,7 +164,7 @@ pub async fn create(
     let members = placement.founders(&name, replicas, &placement::connected(service));
     let change = KeyspaceChange::Create { name, kind, settings, members };
     let created = replicate(service, caller.clone(), change).await?;
-    if kind.is_partitioned() {
+    if kind.is_leaderless() {
         await_replicas(service, &created).await?;
         // Spreads the keyspace while it is empty. It can be used meanwhile, and the leader of group 0 repeats a move that fails here.
         let spread = placement.change(&created, &placement::connected(service));
@@ -201,9 +201,9 @@ async fn replicate(
 
 /// Checks a number of replicas; 0 stands for the default number.
 fn replicas(placement: &Placement, kind: KeyspaceKind, wanted: u32) -> Result<usize, Status> {
-    if kind == KeyspaceKind::Eventual && wanted as usize > MAX_REPLICAS {
+    if kind.is_leaderless() && wanted as usize > MAX_REPLICAS {
         return Err(Status::invalid_argument(format!(
-            "quorate: an eventual keyspace has at most {MAX_REPLICAS} replicas, not {wanted}"
+            "quorate: a keyspace without a leader has at most {MAX_REPLICAS} replicas, not {wanted}"
         )));
     }
 
@@ -235,7 +235,7 @@ async fn await_move(service: &Service, id: u64, patience: Duration) -> bool {
 async fn await_replicas(service: &Service, keyspace: &Keyspace) -> Result<(), Status> {
     let (begun, needed) = (Instant::now(), keyspace.read_quorum().max(keyspace.write_quorum()));
     let Some(replica) = service.host.eventual(GroupId(keyspace.id)) else { return Ok(()) };
-    while let Ok(Some(waiting)) = replica.begin_read(b"", Some(needed)) {
+    while let Ok(waiting) = replica.begin_read(b"", Some(needed)) {
         if let Ok(Ok(_)) = tokio::time::timeout(ASK_AGAIN, waiting.state()).await {
             break;
         }
@@ -301,7 +301,7 @@ impl Rpcs for KeyspaceService {
         // Older builds refuse limits for eventual keyspaces, so their catalogues would differ.
         let sets_limits =
             settings.max_bytes.or(settings.max_keys).or(settings.max_requests).is_some();
-        if known.kind.is_partitioned() && sets_limits && self.service.host.level() < PARTITION_LEVEL
+        if known.kind.is_leaderless() && sets_limits && self.service.host.level() < PARTITION_LEVEL
         {
             return Err(errors::not_capable());
         }

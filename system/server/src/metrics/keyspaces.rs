@@ -9,7 +9,6 @@ use crate::keyspace::usage::{Limit, Usage};
 use crate::service::Service;
 use quorate_host::GroupId;
 use quorate_raft::Role;
-use quorate_store::KeyspaceKind;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -17,8 +16,6 @@ use std::sync::atomic::Ordering;
 #[derive(Default)]
 struct Row {
     name: String,
-    /// An eventual keyspace has only the counters of requests.
-    is_eventual: bool,
     keys: u64,
     bytes: u64,
     leases: u64,
@@ -47,7 +44,7 @@ pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
     ];
     for (name, help, number) in always {
         page.metric(name, Kind::Gauge, help);
-        for row in rows.iter().filter(|row| !row.is_eventual) {
+        for row in &rows {
             page.sample(name, &[("keyspace", &row.name)], number(row));
         }
     }
@@ -91,14 +88,14 @@ fn rows(service: &Service, keyspaces: &Keyspaces) -> Vec<Row> {
     let catalogue = service.view();
     let row = |keyspace: &quorate_store::Keyspace| {
         let (name, usage) = (keyspace.name.clone(), keyspaces.usage(keyspace.id));
-        if keyspace.kind == KeyspaceKind::Eventual {
-            return Some(Row { name, is_eventual: true, usage, ..Row::default() });
+        if let Some(size) = service.host.replica_size(keyspace) {
+            return Some(Row { name, keys: size.keys, bytes: size.bytes, usage, ..Row::default() });
         }
         let host = service.host.keyspace(GroupId(keyspace.id))?;
         let view = host.view();
         Some(Row {
             name,
-            is_eventual: false,
+
             keys: view.keys(),
             bytes: view.size().total,
             // An engine that cannot be read stops the member elsewhere.

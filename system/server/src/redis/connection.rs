@@ -1,6 +1,6 @@
 //! A connection: reads requests, carries them out in their order, and writes the replies.
 //!
-//! A client may send many requests before it reads the replies. Its writes begin at once, in their order, and wait for the disks together. Reads of
+//! A client may send many requests before it reads the replies. Its writes to different keys begin at once, and wait for the disks together. Reads of
 //! other replicas do so, too, but only after the writes before them, so that they see these. The replies follow in the order of the requests.
 //! Unfinished operations on serial keys may take effect in any order, so each command there ends before the next one begins.
 //!
@@ -23,12 +23,12 @@ use crate::front::stream::Stream;
 use crate::router::Router;
 use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
-use quorate_host::eventual::{KeyState, OnlyIf, Operation, Value, Waiting, time_of_day};
+use quorate_host::eventual::{KeyState, OnlyIf, Operation, Reading, Value, Waiting, time_of_day};
 use quorate_resp::errors::TRANSACTION_ABORTED;
 use quorate_resp::{ClientCommand, Command, Parser, Reply, ReplyMode};
 use quorate_store::DEFAULT_KEYSPACE;
 use quorate_store::touch::Right;
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -51,7 +51,7 @@ enum Owed {
     Write(Waiting, Told),
     Writes(Vec<Waiting>, Told),
     Read(Waiting, Question),
-    Reads(Vec<Waiting>, Comparison),
+    Reads(Vec<Reading>, Comparison),
 }
 
 /// What the client has said about the replies to its next requests.
@@ -70,8 +70,8 @@ struct Connection {
     transaction: Transaction,
     output: BytesMut,
     owed: VecDeque<Owed>,
-    /// Whether a write is among `owed`.
-    owes_write: bool,
+    /// The keys of the writes among `owed`.
+    written: HashSet<Bytes>,
     silence: Silence,
     /// The client has sent a transaction to an eventual keyspace, which refuses it. This is true until its end.
     skips_transaction: bool,
@@ -87,7 +87,7 @@ pub async fn serve(redis: Arc<Redis>, router: Arc<Router>, stream: Stream) {
         redis: redis.clone(),
         output: BytesMut::new(),
         owed: VecDeque::new(),
-        owes_write: false,
+        written: HashSet::new(),
         silence: Silence::No,
         skips_transaction: false,
     };
@@ -303,8 +303,13 @@ impl Connection {
             Database::Strong(strong) => return self.run_strong(&strong, plan, arguments).await,
         };
         self.session.admit(&open)?;
-        // A read that still waits for replicas could see a later write.
-        let overtakes = !self.owes_write && matches!(plan, Plan::Write(..) | Plan::Writes(..));
+        // A write could overtake a read that still waits for replicas, or a write to the same key.
+        let must_wait = |key: &Bytes| self.written.is_empty() || self.written.contains(key);
+        let overtakes = match &plan {
+            Plan::Write(key, ..) => must_wait(key),
+            Plan::Writes(all, _) => all.iter().any(|(key, _)| must_wait(key)),
+            _reads_or_waits_anyway => false,
+        };
         if self.owed.len() >= MAX_OWED || !self.owed.is_empty() && (overtakes || open.is_serial) {
             self.settle().await;
         }
@@ -320,21 +325,20 @@ impl Connection {
             Plan::Write(key, operation, told) => {
                 let waiting = write(&key, operation).map_err(failed)?;
                 self.owed.push_back(Owed::Write(waiting, told));
-                self.owes_write = true;
+                self.written.insert(key);
             }
             Plan::Writes(operations, told) => {
+                self.written.extend(operations.iter().map(|(key, _)| key.clone()));
                 let begun = operations.into_iter().map(|(key, operation)| write(&key, operation));
                 let begun = begun.collect::<Result<_, _>>().map_err(failed)?;
                 self.owed.push_back(Owed::Writes(begun, told));
-                self.owes_write = true;
             }
             Plan::Read(key, question) => {
                 self.settle_writes().await;
                 match open.replica.begin_read(&key, None).map_err(failed)? {
-                    Some(waiting) => self.owed.push_back(Owed::Read(waiting, question)),
-                    None => {
+                    Reading::Asked(waiting) => self.owed.push_back(Owed::Read(waiting, question)),
+                    Reading::Local(state) => {
                         self.settle().await;
-                        let state = open.replica.local(&key).map_err(failed)?;
                         self.tell_one(&question, state.as_ref());
                     }
                 }
@@ -384,15 +388,11 @@ impl Connection {
     ) -> Result<(), String> {
         self.settle_writes().await;
         let begun = keys.iter().map(|key| open.replica.begin_read(key, None));
-        let begun = begun.collect::<Result<Option<Vec<_>>, _>>().map_err(|error| told(&error))?;
-        match begun {
-            Some(waiting) => self.owed.push_back(Owed::Reads(waiting, comparison)),
-            None => {
-                self.settle().await;
-                let states = keys.iter().map(|key| open.replica.local(key));
-                let states = states.collect::<Result<Vec<_>, _>>().map_err(|error| told(&error))?;
-                self.tell_all(&comparison, &states);
-            }
+        let begun = begun.collect::<Result<Vec<_>, _>>().map_err(|error| told(&error))?;
+        let holds_values = begun.iter().any(|reading| matches!(reading, Reading::Local(_)));
+        self.owed.push_back(Owed::Reads(begun, comparison));
+        if holds_values {
+            self.settle().await;
         }
         Ok(())
     }
@@ -424,14 +424,14 @@ impl Connection {
     }
 
     async fn settle_writes(&mut self) {
-        if self.owes_write {
+        if !self.written.is_empty() {
             self.settle().await;
         }
     }
 
     /// Writes all replies that wait for replicas.
     async fn settle(&mut self) {
-        self.owes_write = false;
+        self.written.clear();
         while let Some(owed) = self.owed.pop_front() {
             let settled = match owed {
                 Owed::Write(waiting, told) => waiting

@@ -4,7 +4,7 @@ use super::collections::{self, HashQuestion, SetQuestion};
 use super::plan::Plan;
 use bytes::Bytes;
 use quorate_host::Failure;
-use quorate_host::eventual::{KeyState, Kind, Refusal, Value, Waiting};
+use quorate_host::eventual::{KeyState, Kind, Reading, Refusal, Value};
 use quorate_resp::errors::NO_FREQUENCIES;
 use quorate_resp::{Command, Expiry, ObjectCommand, Reply, SetOperation};
 use std::collections::BTreeSet;
@@ -64,10 +64,10 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
 }
 
 /// Waits for the states of several keys.
-pub async fn states(waiting: Vec<Waiting>) -> Result<Vec<Option<KeyState<Value>>>, Failure> {
-    let mut states = Vec::with_capacity(waiting.len());
-    for waiting in waiting {
-        states.push(waiting.state().await?);
+pub async fn states(readings: Vec<Reading>) -> Result<Vec<Option<KeyState<Value>>>, Failure> {
+    let mut states = Vec::with_capacity(readings.len());
+    for reading in readings {
+        states.push(reading.state().await?);
     }
     Ok(states)
 }

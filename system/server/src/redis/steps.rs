@@ -150,11 +150,8 @@ impl Keys for Open {
         let mut states = Vec::with_capacity(keys.len());
         let begun: Vec<_> =
             keys.iter().map(|key| self.replica.begin_read(key, None)).collect::<Result<_, _>>()?;
-        for (key, waiting) in keys.iter().zip(begun) {
-            states.push(match waiting {
-                Some(waiting) => waiting.state().await?,
-                None => self.replica.local(key)?,
-            });
+        for reading in begun {
+            states.push(reading.state().await?);
         }
         Ok(states)
     }

@@ -123,12 +123,14 @@ async fn keys_outlive_all_their_first_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_pipeline_keeps_the_order_of_each_key() {
+async fn pipelines_and_reads_of_several_keys_span_members() {
     if Kind::current() == Kind::Etcd {
         return;
     }
     let cluster = Cluster::three(&[LISTEN, DATABASES]).await;
-    run(&cluster, "keyspace create carts --kind eventual --replicas 2").await.ok();
+    run(&cluster, "keyspace create carts --kind eventual --replicas 2 --write 2 --read 1")
+        .await
+        .ok();
     let mut redis = connect(&cluster, 0);
     for key in (0..20).map(|key| key.to_string()) {
         let commands = [
@@ -141,4 +143,6 @@ async fn a_pipeline_keeps_the_order_of_each_key() {
         redis.send(&commands.map(request).concat());
         assert_eq!(commands.map(|_| redis.reply()), ["null", "OK", "6", "2", "6x"]);
     }
+    let keys: Vec<_> = (0..20).map(|key| key.to_string()).collect();
+    assert_eq!(redis.ask(&format!("EXISTS {} absent", keys.join(" "))), "20");
 }

@@ -126,10 +126,7 @@ impl Open {
         let answers = self.replicas(asked, self.read)?;
         self.check_right(known, &key, Right::Read)?;
         let begun = self.replica.begin_read(&key, chosen(asked));
-        let state = match begun.map_err(|failure| errors::failed(&failure))? {
-            Some(waiting) => waiting.state().await,
-            None => self.replica.local(&key),
-        };
+        let state = begun.map_err(|failure| errors::failed(&failure))?.state().await;
         let state = state.map_err(|failure| self.failed(&failure, answers))?;
         let now = time_of_day();
         let value = state.as_ref().and_then(|state| state.value(now));

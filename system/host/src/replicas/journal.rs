@@ -1,4 +1,4 @@
-//! The journals of eventual keyspaces in the log of a member.
+//! The journals of leaderless keyspaces in the log of a member.
 
 use bytes::Bytes;
 use quorate_node::GroupId;

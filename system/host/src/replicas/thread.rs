@@ -1,8 +1,9 @@
-//! The thread that runs the replicas of all eventual keyspaces of this member.
+//! The thread that runs the replicas of all leaderless keyspaces of this member.
 
-use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked, time_of_day};
+use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked};
 use crate::apply::Services;
 use crate::clock::Clock;
+use crate::eventual::time_of_day;
 use crate::log_writer::Journal;
 use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
@@ -28,6 +29,8 @@ use tokio::task::JoinHandle;
 const TEND: Duration = Duration::from_secs(1);
 /// The most inputs of one turn. What a turn returns then fits into small buffers, which cost less than large ones.
 const TURN: usize = 64;
+/// How long a request waits for its quorum. A busy disk may take more than a second for a sync.
+const TIMEOUT: Duration = Duration::from_millis(2_500);
 /// The pause between two warnings about wrong clocks.
 const WARN: Duration = Duration::from_secs(60);
 /// The journal keeps at most this many writes that the engine could have on disk.
@@ -85,7 +88,7 @@ struct Worker {
 }
 
 impl Thread {
-    /// A thread for the eventual keyspaces of this member.
+    /// A thread for the leaderless keyspaces of this member.
     pub fn new(member: Arc<Member>, clock: Clock) -> Thread {
         let dice = member.dice.lock().expect("no holder of this lock panics").fork(2);
         Thread { member, clock, dice }
@@ -122,7 +125,7 @@ impl Worker {
         loop {
             // Lets the sockets run between two turns.
             tokio::task::yield_now().await;
-            let work = self.services().eventual.take();
+            let work = self.services().replicas.take();
             if work.stop {
                 return;
             }
@@ -150,7 +153,7 @@ impl Worker {
 
     async fn wait(&self, tends: Instant) {
         let timeouts = self.timeouts().map(|(_, at)| at);
-        let more = self.services().eventual.wake.notified();
+        let more = self.services().replicas.wake.notified();
         match timeouts.chain((!self.running.is_empty()).then_some(tends)).min() {
             None => more.await,
             Some(at) => {
@@ -191,7 +194,7 @@ impl Worker {
         } else if Arc::ptr_eq(&catalogue, &self.catalogue) {
             return;
         }
-        locked(&self.services().eventual.used).retain(|id, _| !catalogue.is_deleted(id.0));
+        locked(&self.services().replicas.used).retain(|id, _| !catalogue.is_deleted(id.0));
         self.running.retain(|id, _| !catalogue.is_deleted(id.0));
         for id in self.running.keys().copied().collect::<Vec<_>>() {
             catalogue.get(id.0).into_iter().for_each(|keyspace| self.configure(keyspace, now));
@@ -213,7 +216,7 @@ impl Worker {
                 self.catalogue.get(id.0).filter(|it| it.kind == KeyspaceKind::Eventual)?.clone();
             let (me, run) = (self.thread.member.id, NodeId(self.thread.dice.next_u64()));
             let turn = Turn::new(Node::new(me, run, self.origin(), keyspace.layout()));
-            let group = self.services().eventual.group(&keyspace);
+            let group = self.services().replicas.group(&keyspace);
             self.running.insert(id, Running { group, turn, clients: BTreeMap::new(), files: None });
             self.configure(&keyspace, now);
         }
@@ -231,6 +234,7 @@ impl Worker {
         let config = Config {
             origin: self.origin(),
             pace: Duration::ZERO,
+            timeout: TIMEOUT,
             ..Config::new(self.thread.member.id)
         };
         let dice = Dice::new(self.thread.dice.next_u64());
@@ -277,9 +281,7 @@ impl Worker {
                 return services.fatal.stop(error.to_string());
             }
             if let Some(epoch) = replica.finished() {
-                locked(&services.eventual.replicas)
-                    .entry(id)
-                    .and_modify(|known| *known = Some(epoch));
+                locked(&services.replicas.open).entry(id).and_modify(|known| *known = Some(epoch));
             }
         }
         // A client that has its answer reads the new state.
@@ -347,7 +349,7 @@ impl Worker {
         });
         peers.retain(|id, _| !self.links.contains_key(id) && *id != self.thread.member.id);
         for (id, peer) in peers {
-            let link = Link::new(peer.clone(), Purpose::Eventual, self.services().stats.peer(id));
+            let link = Link::new(peer.clone(), Purpose::Replicas, self.services().stats.peer(id));
             let Member { identity, known, services, .. } = &*self.thread.member;
             let task = link.clone().run(identity.clone(), known.clone(), services.fatal.clone());
             self.links.insert(id, (peer, link, tokio::task::spawn_local(task)));

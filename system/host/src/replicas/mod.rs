@@ -1,0 +1,272 @@
+//! Runs the replicas of leaderless keyspaces. The rest of the host passes bytes and group ids, and does not know their kind.
+//!
+//! One thread runs the nodes of all leaderless keyspaces ([`thread`]). It is not the core, because a node reads the keys that it merges, and a slow disk
+//! must not delay consensus. The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of its
+//! entries are 0. The entries stay in the log until the state engine has their effects on disk.
+//!
+//! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
+
+mod journal;
+mod thread;
+
+pub(crate) use journal::{Journals, read_journals};
+pub(crate) use thread::Thread;
+
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+use quorate_base::{Input, NodeId, Ticket};
+use quorate_eventual::{DecodeError, Message, Request, Told};
+use quorate_node::GroupId;
+use quorate_node::catalogue::RunningGroup;
+use quorate_quorum::Usage;
+use quorate_ring::Layout;
+use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
+use quorate_storage::{DataDir, WITHOUT_ITS_DATA};
+use quorate_store::Keyspace;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::{Arc, Mutex, MutexGuard};
+use tokio::sync::{Notify, oneshot};
+
+type Node = quorate_eventual::Node<Cached<LsmEngine>>;
+
+/// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
+const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
+
+/// What clients and the thread share of one keyspace.
+pub struct Group {
+    pub id: GroupId,
+    pub published: ArcSwap<Published>,
+    /// The number of questions that wait for their answers.
+    pub pending: AtomicUsize,
+    /// The id of the next question.
+    pub next: AtomicU64,
+}
+
+/// What clients read without the thread.
+pub struct Published {
+    pub layout: Layout,
+    /// The newest durable state of the replica; `None` if this member has no replica.
+    pub view: Option<Cached<View>>,
+    /// The size of the replica.
+    pub usage: Usage,
+}
+
+/// A replica on its way to the thread.
+struct Opened {
+    id: GroupId,
+    engine: LsmEngine,
+    /// The number of the last write that the engine has.
+    applied: u64,
+    /// The writes of the journal that the engine lacks.
+    tail: Vec<Bytes>,
+    /// The number of the last write in the journal.
+    last: u64,
+    /// The engine's directory.
+    generations: Generations,
+}
+
+/// What the thread has to do for one keyspace.
+#[derive(Default)]
+struct Inbox {
+    inputs: Vec<Input<Node>>,
+    /// The clients of the questions among the inputs, by the ids of the questions.
+    clients: Vec<(u64, oneshot::Sender<Told>)>,
+}
+
+/// What the thread has to do.
+#[derive(Default)]
+struct Work {
+    inboxes: BTreeMap<GroupId, Inbox>,
+    opened: Vec<Opened>,
+    closed: Vec<GroupId>,
+    /// Replicas whose journals keep old segments of the log.
+    trims: BTreeSet<GroupId>,
+    suspects: Option<BTreeSet<NodeId>>,
+    is_due: bool,
+    stop: bool,
+}
+
+impl Work {
+    fn push(&mut self, group: GroupId, input: Input<Node>) {
+        self.inboxes.entry(group).or_default().inputs.push(input);
+    }
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().expect("no holder of this lock panics")
+}
+
+/// The leaderless keyspaces that this member keeps, and those that its clients use.
+#[derive(Default)]
+pub struct Replicas {
+    used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
+    /// The open replicas, each with the last epoch whose phase it has finished.
+    open: Mutex<BTreeMap<GroupId, Option<u64>>>,
+    work: Mutex<Work>,
+    wake: Notify,
+}
+
+impl crate::Host {
+    /// What this member holds of a leaderless keyspace; `None` for another kind.
+    pub fn replica_size(&self, keyspace: &Keyspace) -> Option<Usage> {
+        let size = || self.member.services.replicas.group(keyspace).published.load().usage;
+        keyspace.kind.is_leaderless().then(size)
+    }
+}
+
+impl Replicas {
+    /// Adds work, unless the thread has stopped.
+    fn give(&self, change: impl FnOnce(&mut Work)) {
+        let mut work = locked(&self.work);
+        if !work.stop {
+            change(&mut work);
+        }
+        let was_due = std::mem::replace(&mut work.is_due, true);
+        drop(work);
+        if !was_due {
+            self.wake.notify_one();
+        }
+    }
+
+    fn take(&self) -> Work {
+        let mut work = locked(&self.work);
+        let stop = work.stop;
+        std::mem::replace(&mut *work, Work { stop, ..Work::default() })
+    }
+
+    /// Passes the question of a client to a keyspace.
+    pub fn ask(&self, group: GroupId, request: Request, client: (u64, oneshot::Sender<Told>)) {
+        self.give(|work| {
+            let inbox = work.inboxes.entry(group).or_default();
+            inbox.inputs.push(Input::Request(request));
+            inbox.clients.push(client);
+        });
+    }
+
+    /// What clients share with the thread of a keyspace.
+    pub fn group(&self, keyspace: &Keyspace) -> Arc<Group> {
+        let id = GroupId(keyspace.id);
+        let new = || {
+            let published =
+                Published { layout: keyspace.layout(), view: None, usage: Usage::default() };
+            let published = ArcSwap::from_pointee(published);
+            Arc::new(Group { id, published, pending: 0.into(), next: 1.into() })
+        };
+        locked(&self.used).entry(id).or_insert_with(new).clone()
+    }
+
+    /// The groups of which this member has a replica.
+    pub fn running(&self) -> Vec<(GroupId, RunningGroup)> {
+        let running =
+            |finished| RunningGroup { is_leaderless: true, finished, ..RunningGroup::default() };
+        locked(&self.open).iter().map(|(id, finished)| (*id, running(*finished))).collect()
+    }
+
+    /// Lets the thread look for new layouts and limits.
+    pub fn catalogue_changed(&self) {
+        self.give(|_| {});
+    }
+
+    /// Names the members that gossip suspects. Routing avoids them, and writes leave hints for them at once.
+    pub fn suspect(&self, suspects: BTreeSet<NodeId>) {
+        self.give(|work| work.suspects = Some(suspects));
+    }
+
+    /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of the first one.
+    ///
+    /// # Errors
+    /// A sentence for the operator.
+    pub fn open(
+        &self,
+        id: GroupId,
+        path: &Path,
+        resources: &Resources,
+        (first, tail): (u64, Vec<Bytes>),
+    ) -> Result<(), String> {
+        let say = |error: &dyn std::fmt::Display| format!("the state of {id}: {error}");
+        let generations = Generations::open_with(path, ENGINE, resources).map_err(|e| say(&e))?;
+        let engine = generations.open_current().map_err(|e| say(&e))?;
+        let applied = engine.mark();
+
+        let last = (first + tail.len() as u64).saturating_sub(1).max(applied);
+        if first > applied + 1 {
+            return Err(format!(
+                "the journal of {id} begins with write {first}, but the state ends with {applied}: {WITHOUT_ITS_DATA}"
+            ));
+        }
+        // The engine has the first ones already.
+        let known = (applied + 1).saturating_sub(first) as usize;
+        let tail = tail.into_iter().skip(known).collect();
+        locked(&self.open).insert(id, None);
+        let opened = Opened { id, engine, applied, tail, last, generations };
+        self.give(|work| work.opened.push(opened));
+        Ok(())
+    }
+
+    /// Opens all groups that the log has.
+    ///
+    /// # Errors
+    /// A sentence for the operator.
+    pub fn open_all(
+        &self,
+        journals: Journals,
+        directory: &DataDir,
+        resources: &Resources,
+    ) -> Result<(), String> {
+        for (id, journal) in journals {
+            let path = directory.create_group(id.0).map_err(|error| error.to_string())?;
+            self.open(id, &path, resources, journal)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the work of a group. [`crate::catalogue::CatalogueSignal::ended`] follows.
+    pub fn close(&self, id: GroupId) {
+        locked(&self.open).remove(&id);
+        self.give(|work| work.closed.push(id));
+    }
+
+    /// These writes are durable, and those before them.
+    pub fn durable(&self, writes: Vec<(GroupId, Ticket)>) {
+        if !writes.is_empty() {
+            self.give(|work| {
+                for (group, ticket) in writes {
+                    work.push(group, Input::Durable(ticket));
+                }
+            });
+        }
+    }
+
+    /// Asks a group to free its journal. False if it is not a leaderless keyspace.
+    pub fn trim(&self, id: GroupId) -> bool {
+        let is_open = locked(&self.open).contains_key(&id);
+        if is_open {
+            self.give(|work| {
+                work.trims.insert(id);
+            });
+        }
+        is_open
+    }
+
+    /// Passes messages of another member to the groups.
+    ///
+    /// # Errors
+    /// A message cannot be read.
+    pub fn receive(&self, from: NodeId, frames: &[(GroupId, Bytes)]) -> Result<(), DecodeError> {
+        let decode = |(group, bytes): &(GroupId, Bytes)| Ok((*group, Message::decode(bytes)?));
+        let messages = frames.iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
+        self.give(|work| {
+            for (group, message) in messages {
+                work.push(group, Input::Received { from, message });
+            }
+        });
+        Ok(())
+    }
+
+    /// Asks the thread to end.
+    pub fn stop(&self) {
+        self.give(|work| work.stop = true);
+    }
+}
