@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 10] = [
+const STEPS: [Step; 11] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -43,6 +43,12 @@ const STEPS: [Step; 10] = [
         what: "2,000 simulated worlds of each kind",
         environment: &[("QUORATE_SIM_SEED", "0..2000"), ("MEMBER_SEEDS", "2000")],
         command: "cargo test --release -p quorate-sim --test all",
+    },
+    Step {
+        name: "eventual",
+        what: "2,000 simulated eventual keyspaces that move under all faults",
+        environment: &[],
+        command: "cargo run --release -- sim hunt --world eventual --seeds 0..2000",
     },
     Step {
         name: "values",

@@ -77,7 +77,7 @@ impl Page {
     ///
     /// # Errors
     /// The engine cannot be read.
-    pub fn read(
+    pub(crate) fn read(
         view: &impl EngineRead,
         range: &KeyRange,
         is_serial: bool,
@@ -105,11 +105,14 @@ impl Page {
     }
 }
 
-/// Merges the pages that several replicas returned for one range into the entries of a backup. Also returns the first key that not all pages cover.
+/// Merges the pages that several replicas returned for one range into the entries of a backup, by key. Also returns the first key that not all pages cover.
 ///
 /// # Errors
 /// [`DecodeError`] says what is wrong with a page.
-pub fn export(pages: &[Page], is_serial: bool) -> Result<(Vec<Bytes>, Option<Bytes>), DecodeError> {
+pub fn export(
+    pages: &[Page],
+    is_serial: bool,
+) -> Result<(BTreeMap<Bytes, Bytes>, Option<Bytes>), DecodeError> {
     let rest = pages.iter().filter_map(|page| page.rest.clone()).min();
     let mut merged: BTreeMap<Bytes, Record> = BTreeMap::new();
     for page in pages {
@@ -121,8 +124,10 @@ pub fn export(pages: &[Page], is_serial: bool) -> Result<(Vec<Bytes>, Option<Byt
             }
         }
     }
-    let entries = merged.into_iter().filter_map(|(key, record)| record.entry(key));
-    Ok((entries.map(Bytes::from).collect(), rest))
+    let entries = merged
+        .into_iter()
+        .filter_map(|(key, record)| Some((key.clone(), record.entry(key)?.into())));
+    Ok((entries.collect(), rest))
 }
 
 /// Puts an entry of a backup into the engine of a new replica.

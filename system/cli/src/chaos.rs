@@ -34,7 +34,7 @@ the leader once. Members come and go while the others go on: the cluster grows t
 dead member is replaced by two commands, again and again; with --keep-members it stays as it is, as does a
 cluster that runs already, or one of a single member.
 
-Eventual keyspaces stay where they are, so --kind eventual changes no members.
+--kind eventual changes the weights of members instead, so that keys move in a cluster of five.
 
 It writes chaos.html (a picture), history.jsonl (quorate check --model etcd) and watches.jsonl
 (quorate check --model watch). Ctrl-C ends the faults and checks what there was so far.

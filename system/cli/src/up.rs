@@ -33,7 +33,7 @@ pub struct UpArguments {
     /// [default: what the data directory holds, else 2379]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     base_port: Option<u16>,
-    /// Let Redis clients reach the eventual keyspaces, at the port after the one for peers of each member
+    /// Let Redis clients connect, at the port after the one for peers of each member
     #[arg(long)]
     redis: bool,
     /// Additional flags for every member; see `quorate serve --help`

@@ -32,9 +32,10 @@ pub enum Failure {
     },
     /// A key of an eventual keyspace is plain or serial; certainly not applied.
     #[error(
-        "the key is {}, as it was first written, and this request is for a {} key: delete the key first, or use another one",
+        "the key is {}, as it was first written, and this request is for a {} key: {}",
         if *.is_serial { "serial" } else { "plain" },
-        if *.is_serial { "plain" } else { "serial" }
+        if *.is_serial { "plain" } else { "serial" },
+        if *.is_serial { "use --serial, LEVEL_LINEARIZABLE or a Redis database of serial keys" } else { "use a plain request, or another key" }
     )]
     OtherSort {
         /// True if the key is serial, false if it is plain.

@@ -158,14 +158,16 @@ fn say(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-/// Opens the states of all groups that the log has, and applies the whole log to them.
+/// Opens the states of all strong groups that the log has, and applies the whole log to them.
 fn apply_logs(directory: &DataDir, label: &Meta) -> Result<BTreeMap<u64, RescuedKeyspace>, String> {
     let options = LogOptions { must_exist: true, ..LogOptions::new(label.incarnation) };
     let (mut log, recovered) =
         Log::open(directory.log_disk().map_err(say)?, options).map_err(say)?;
     let resources = Resources::new(Limits::small());
     let mut states = BTreeMap::new();
-    for group in recovered.groups.keys().copied().chain([0]) {
+    let strong =
+        recovered.groups.iter().filter(|(id, group)| !crate::replicas::is_journal(**id, group));
+    for group in strong.map(|(id, _)| *id).chain([0]) {
         let path = directory.create_group(group).map_err(say)?;
         if let Entry::Vacant(entry) = states.entry(group) {
             entry.insert(OpenState::open(&path, &resources)?);

@@ -157,13 +157,19 @@ fn median(rates: &mut [f64]) -> f64 {
     rates[rates.len() / 2]
 }
 
-/// Runs the benchmark, and prints a table.
-pub fn run(arguments: &RedisArguments) -> Result<()> {
+/// Starts redis and Quorate without data, in a directory that must outlive them.
+fn start(arguments: &RedisArguments) -> Result<(tempfile::TempDir, Server, Server)> {
     let directory = tempfile::Builder::new().prefix("bench-redis").tempdir_in("target");
     let directory = directory.map_err(io_failure("create a directory in target"))?;
     let ports = free_ports(4)?;
     let redis = redis(directory.path(), ports[3])?;
     let quorate = quorate(&arguments.quorate_bin, directory.path(), &ports)?;
+    Ok((directory, redis, quorate))
+}
+
+/// Runs the benchmark, and prints a table.
+pub fn run(arguments: &RedisArguments) -> Result<()> {
+    let (_directory, redis, quorate) = start(arguments)?;
     println!("{:<28} {:>10} {:>10} {:>6}", "", "redis", "quorate", "ratio");
     for (pipeline, requests) in [(1, arguments.requests), (16, 5 * arguments.requests)] {
         let mut rates = [[Vec::new(), Vec::new()], [Vec::new(), Vec::new()]];
@@ -181,6 +187,8 @@ pub fn run(arguments: &RedisArguments) -> Result<()> {
         }
     }
     if arguments.keys > 0 {
+        // New servers, because the caches that the rounds have filled would hide the memory of the keys.
+        let (_directory, redis, quorate) = start(arguments)?;
         let (theirs, ours) = (redis.load(arguments.keys)?, quorate.load(arguments.keys)?);
         println!("{:<28} {theirs:>10.0} {ours:>10.0} {:>6.2}", "bytes per key", ours / theirs);
     }

@@ -282,7 +282,7 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
             let answer = client.keyspace_sync(KeyspaceSyncRequest { name: name.clone() }).await?;
             match output.format {
                 Format::Simple => {
-                    output.line(format!("the replicas of {name} are equal: {}", answer.replicas));
+                    output.line(format!("all replicas of {name} are equal"));
                 }
                 Format::Json => output.line(json!({ "replicas": answer.replicas }).to_string()),
                 Format::Protobuf => output.message(&answer),

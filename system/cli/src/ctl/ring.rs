@@ -222,6 +222,9 @@ fn changed(
             return Err(Failure::new(ERROR, format!("there is a member {name:?} already")));
         }
     }
+    if known.is_empty() {
+        return Err(Failure::new(ERROR, "no member would be left: remove fewer, or add one"));
+    }
     let names = known.iter().map(|(name, (id, _))| (*id, name.clone())).collect();
     Ok((Placement::new(known.into_values().collect()), names))
 }
@@ -252,7 +255,8 @@ mod tests {
         let share = owned(&change(&["n4"], &[]), "n4");
         assert!((40..=110).contains(&share), "a quarter of 300, and not {share}");
         assert_eq!(owned(&change(&[], &["n1"]), "n1"), 0);
-        for wrong in [change(&["n1"], &[]), change(&[], &["n9"])] {
+        for wrong in [change(&["n1"], &[]), change(&[], &["n9"]), change(&[], &["n1", "n2", "n3"])]
+        {
             assert_eq!(changed(cluster(), &wrong).expect_err("impossible").code, ERROR);
         }
     }

@@ -1,6 +1,6 @@
 //! Requests that concern a whole eventual keyspace: scans, backups, sizes and synchronization.
 
-use super::{Eventual, KeyState, Usage, Value, failure};
+use super::{Eventual, KeyState, Operation, Usage, Value, failure};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
 use quorate_base::NodeId;
@@ -116,7 +116,30 @@ impl Eventual {
             None if cursor.is_serial => None,
             None => Some(Cursor { is_serial: true, start: Bytes::new(), ..cursor }),
         };
-        Ok((entries, next.map(|next| next.encode())))
+        Ok((entries.into_values().collect(), next.map(|next| next.encode())))
+    }
+
+    /// Deletes every key of which a write was acknowledged, some at a time. A scan would miss the keys that its replica lacks.
+    ///
+    /// # Errors
+    /// Too few replicas answer. Some keys may be left.
+    pub async fn clear(&self) -> Result<(), Failure> {
+        let mut cursor = Cursor { is_serial: self.is_serial, ..Cursor::default() };
+        loop {
+            let (pages, end) = self.pages(&mut cursor).await?;
+            let (entries, rest) = export(&pages, self.is_serial).map_err(unreadable)?;
+            let delete =
+                |key: &Bytes| self.begin_update(&key[4..], Operation::Delete, (None, None));
+            for waiting in entries.keys().map(delete).collect::<Result<Vec<_>, _>>()? {
+                match waiting.answer().await {
+                    // An emptied or expired key may have been written as the other sort since.
+                    Ok(_) | Err(Failure::OtherSort { .. }) => {}
+                    Err(failure) => return Err(failure),
+                }
+            }
+            let Some(start) = rest.or(end) else { return Ok(()) };
+            cursor.start = start;
+        }
     }
 
     /// The pages at a cursor, from so many replicas that each write quorum has one of them. Also returns the first key that has other owners.

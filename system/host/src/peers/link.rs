@@ -118,6 +118,11 @@ impl Link {
         }
     }
 
+    /// True from a failure until the next connection.
+    pub fn has_failed(&self) -> bool {
+        self.broken.get()
+    }
+
     /// True while there is a connection.
     pub fn is_connected(&self) -> bool {
         self.stream.borrow().is_some()
@@ -144,6 +149,7 @@ impl Link {
                 Err(_) => "no answer".to_owned(),
             };
             self.buffer.borrow_mut().clear();
+            self.broken.set(true);
             if trouble != last_trouble {
                 warn!(peer = %self.peer.name, purpose = ?self.purpose, "not connected: {trouble}");
                 last_trouble = trouble;

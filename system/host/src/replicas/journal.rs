@@ -8,13 +8,17 @@ use std::collections::BTreeMap;
 /// The journals by group: the number of the first write, and all writes.
 pub type Journals = BTreeMap<GroupId, (u64, Vec<Bytes>)>;
 
-/// Reads all journals. Their entries have the term 0.
+/// True for the group of a leaderless keyspace, whose entries have the term 0.
+pub fn is_journal(id: u64, group: &RecoveredGroup) -> bool {
+    id != 0 && group.term == 0 && group.last.term == 0
+}
+
+/// Reads all journals.
 ///
 /// # Errors
 /// A sentence for the operator.
 pub fn read_journals<D: Disk>(log: &Log<D>, recovered: &Recovered) -> Result<Journals, String> {
-    let is_journal = |group: &RecoveredGroup| group.term == 0 && group.last.term == 0;
-    let groups = recovered.groups.iter().filter(|(id, group)| **id != 0 && is_journal(group));
+    let groups = recovered.groups.iter().filter(|(id, group)| is_journal(**id, group));
     let mut entries: BTreeMap<u64, BTreeMap<u64, Bytes>> =
         groups.clone().map(|(id, _)| (*id, BTreeMap::new())).collect();
     let ids: Vec<u64> = entries.keys().copied().collect();

@@ -9,7 +9,7 @@
 mod journal;
 mod thread;
 
-pub(crate) use journal::{Journals, read_journals};
+pub(crate) use journal::{Journals, is_journal, read_journals};
 pub(crate) use thread::Thread;
 
 use arc_swap::ArcSwap;
@@ -25,7 +25,7 @@ use quorate_storage::{DataDir, WITHOUT_ITS_DATA};
 use quorate_store::Keyspace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
@@ -42,6 +42,8 @@ pub struct Group {
     pub pending: AtomicUsize,
     /// The id of the next question.
     pub next: AtomicU64,
+    /// The writes of this member's clients that were refused for the limit of keys, and for that of bytes.
+    refused: [AtomicU64; 2],
 }
 
 /// What clients read without the thread.
@@ -109,10 +111,13 @@ pub struct Replicas {
 }
 
 impl crate::Host {
-    /// What this member holds of a leaderless keyspace; `None` for another kind.
-    pub fn replica_size(&self, keyspace: &Keyspace) -> Option<Usage> {
-        let size = || self.member.services.replicas.group(keyspace).published.load().usage;
-        keyspace.kind.is_leaderless().then(size)
+    /// What this member holds of a leaderless keyspace, and how many writes were refused for the limit of keys and for that of bytes. `None` for another
+    /// kind.
+    pub fn replica_numbers(&self, keyspace: &Keyspace) -> Option<(Usage, [u64; 2])> {
+        let group =
+            keyspace.kind.is_leaderless().then(|| self.member.services.replicas.group(keyspace))?;
+        let refused = group.refused.each_ref().map(|count| count.load(Ordering::Relaxed));
+        Some((group.published.load().usage, refused))
     }
 }
 
@@ -152,7 +157,13 @@ impl Replicas {
             let published =
                 Published { layout: keyspace.layout(), view: None, usage: Usage::default() };
             let published = ArcSwap::from_pointee(published);
-            Arc::new(Group { id, published, pending: 0.into(), next: 1.into() })
+            Arc::new(Group {
+                id,
+                published,
+                pending: 0.into(),
+                next: 1.into(),
+                refused: Default::default(),
+            })
         };
         locked(&self.used).entry(id).or_insert_with(new).clone()
     }

@@ -9,7 +9,7 @@ use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
 use bytes::BufMut;
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
-use quorate_eventual::{Event, Message, Replica, Request, Start, Told, Upkeep};
+use quorate_eventual::{Event, Limit, Message, Replica, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
 use quorate_quorum::Config;
 use quorate_storage::Record;
@@ -81,7 +81,10 @@ struct Worker {
     closing: Vec<GroupId>,
     /// Created for the first replica.
     rows: Option<Arc<RowCache>>,
+    /// The members that gossip suspects.
     suspects: BTreeSet<NodeId>,
+    /// These, and the members whose connections have failed. A connection tells of a killed process sooner than gossip does.
+    avoided: BTreeSet<NodeId>,
     /// When the next warning about a wrong clock may be logged.
     warns_at: Instant,
     links: BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>,
@@ -105,6 +108,7 @@ impl Thread {
             closing: Vec::new(),
             rows: None,
             suspects: BTreeSet::new(),
+            avoided: BTreeSet::new(),
             warns_at: Instant(0),
             links: BTreeMap::new(),
         };
@@ -191,9 +195,14 @@ impl Worker {
         let catalogue = self.thread.member.catalogue.view.load().keyspaces().clone();
         if let Some(suspects) = suspects {
             self.suspects = suspects;
-        } else if Arc::ptr_eq(&catalogue, &self.catalogue) {
+        }
+        let failed =
+            self.links.iter().filter(|(_, (_, link, _))| link.has_failed()).map(|(id, _)| id);
+        let avoided = failed.chain(&self.suspects).copied().collect();
+        if self.avoided == avoided && Arc::ptr_eq(&catalogue, &self.catalogue) {
             return;
         }
+        self.avoided = avoided;
         locked(&self.services().replicas.used).retain(|id, _| !catalogue.is_deleted(id.0));
         self.running.retain(|id, _| !catalogue.is_deleted(id.0));
         for id in self.running.keys().copied().collect::<Vec<_>>() {
@@ -204,7 +213,7 @@ impl Worker {
 
     fn configure(&mut self, keyspace: &Keyspace, now: Instant) {
         let limits = Usage { keys: keyspace.settings.max_keys, bytes: keyspace.settings.max_bytes };
-        let suspects = Request::Suspects(self.suspects.clone());
+        let suspects = Request::Suspects(self.avoided.clone());
         let requests = [Request::Layout(keyspace.layout()), Request::Limits(limits), suspects];
         self.turn(GroupId(keyspace.id), requests.into_iter().map(Input::Request), now);
     }
@@ -395,6 +404,10 @@ impl Running {
     }
 
     fn answer(&mut self, id: u64, told: Told) {
+        if let Told::Full(limit) = told {
+            self.group.refused[usize::from(matches!(limit, Limit::Bytes(_)))]
+                .fetch_add(1, Ordering::Relaxed);
+        }
         if let Some(client) = self.clients.remove(&id) {
             self.group.pending.fetch_sub(1, Ordering::Relaxed);
             // The client may have gone away.

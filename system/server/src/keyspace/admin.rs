@@ -133,6 +133,29 @@ impl KeyspaceService {
         }
     }
 
+    /// The description with the size of an eventual keyspace, if all its members tell theirs in time.
+    async fn sized_info(
+        &self,
+        keyspace: &Keyspace,
+        placement: &Placement,
+        begun: Instant,
+    ) -> pb::KeyspaceInfo {
+        let mut info = self.info(keyspace, placement);
+        let Some(eventual) = self.service.host.eventual(GroupId(keyspace.id)) else { return info };
+        let up = placement::connected(&self.service);
+        let is_down = |member| placement.members().contains_key(&member) && !up.contains(&member);
+        for replica in info.replicas.iter_mut().filter(|it| is_down(it.member)) {
+            replica.why += "; it is down, and moves wait until it is back or removed";
+        }
+        let deadline = (begun + SIZE_PATIENCE).into();
+        if keyspace.members.iter().all(|member| up.contains(member))
+            && let Ok(Some(usage)) = tokio::time::timeout_at(deadline, eventual.usage()).await
+        {
+            (info.keys, info.bytes) = (Some(usage.keys), Some(usage.bytes));
+        }
+        info
+    }
+
     /// The default keyspace, which the catalogue does not contain.
     fn default_keyspace(&self) -> Keyspace {
         let members = self.service.host.members().iter().map(|member| member.id.0).collect();
@@ -391,12 +414,7 @@ impl Rpcs for KeyspaceService {
         }
         let mut permissions = permissions(&self.service, &known, &view);
         let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
-        let mut info = self.info(&keyspace, &self.placement());
-        if let Some(eventual) = self.service.host.eventual(GroupId(keyspace.id))
-            && let Ok(Some(usage)) = tokio::time::timeout(SIZE_PATIENCE, eventual.usage()).await
-        {
-            (info.keys, info.bytes) = (Some(usage.keys), Some(usage.bytes));
-        }
+        let info = self.sized_info(&keyspace, &self.placement(), Instant::now()).await;
         Ok(self.response(pb::KeyspaceInfo { permissions, ..info }))
     }
 
@@ -410,11 +428,11 @@ impl Rpcs for KeyspaceService {
         all.sort_by(|a, b| a.name.cmp(&b.name));
         let (default, placement) = (self.default_keyspace(), self.placement());
         let mut permissions = permissions(&self.service, &known, &view);
-        let mut keyspaces = Vec::new();
+        let (mut keyspaces, begun) = (Vec::new(), Instant::now());
         for keyspace in std::iter::once(&default).chain(all) {
             if self.service.may_enter(&known, &view, keyspace.id)? {
                 let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
-                let info = self.info(keyspace, &placement);
+                let info = self.sized_info(keyspace, &placement, begun).await;
                 keyspaces.push(pb::KeyspaceInfo { permissions, ..info });
             }
         }

@@ -21,6 +21,8 @@ struct Row {
     leases: u64,
     leads: bool,
     usage: Arc<Usage>,
+    /// Refusals for the limits that replicas enforce.
+    refused_by_replicas: Vec<(Limit, u64)>,
 }
 
 /// Reads the numbers of one keyspace.
@@ -75,7 +77,8 @@ pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
     page.metric(name, Kind::Counter, help);
     for row in &rows {
         for limit in Limit::ALL {
-            let refused = row.usage.refused(limit).get();
+            let by_replicas = row.refused_by_replicas.iter().find(|(of, _)| *of == limit);
+            let refused = by_replicas.map_or(row.usage.refused(limit).get(), |(_, count)| *count);
             if refused > 0 {
                 let limit = format!("max_{}", limit.name());
                 page.sample(name, &[("keyspace", &row.name), ("limit", &limit)], refused);
@@ -88,8 +91,15 @@ fn rows(service: &Service, keyspaces: &Keyspaces) -> Vec<Row> {
     let catalogue = service.view();
     let row = |keyspace: &quorate_store::Keyspace| {
         let (name, usage) = (keyspace.name.clone(), keyspaces.usage(keyspace.id));
-        if let Some(size) = service.host.replica_size(keyspace) {
-            return Some(Row { name, keys: size.keys, bytes: size.bytes, usage, ..Row::default() });
+        if let Some((size, [keys, bytes])) = service.host.replica_numbers(keyspace) {
+            return Some(Row {
+                refused_by_replicas: vec![(Limit::Keys, keys), (Limit::Bytes, bytes)],
+                name,
+                keys: size.keys,
+                bytes: size.bytes,
+                usage,
+                ..Row::default()
+            });
         }
         let host = service.host.keyspace(GroupId(keyspace.id))?;
         let view = host.view();
@@ -101,6 +111,7 @@ fn rows(service: &Service, keyspaces: &Keyspaces) -> Vec<Row> {
             // An engine that cannot be read stops the member elsewhere.
             leases: view.leases().map_or(0, |leases| leases.len() as u64),
             leads: host.status().role == Role::Leader,
+            refused_by_replicas: Vec::new(),
             usage,
         })
     };

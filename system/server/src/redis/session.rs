@@ -231,7 +231,7 @@ impl Session {
         for (_, database) in all {
             match database {
                 Database::Eventual(open) => {
-                    walk::flush(&open).await.map_err(|failure| super::told(&failure))?;
+                    open.replica.clear().await.map_err(|failure| super::told(&failure))?;
                 }
                 Database::Strong(strong) => {
                     self.execute_one(&strong, vec!["FLUSHDB".into()]).await?;

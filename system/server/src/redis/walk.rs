@@ -5,15 +5,15 @@ use super::plan::Plan;
 use super::{reads, told};
 use bytes::Bytes;
 use quorate_host::Failure;
-use quorate_host::eventual::{Operation, time_of_day};
+use quorate_host::eventual::time_of_day;
 use quorate_resp::{ClusterCommand, Command, Reply, ScanOptions, glob, slot};
 use std::ops::ControlFlow::{self, Break, Continue};
 
 /// The most keys that one step visits.
 const STEP: usize = 1_000;
 
-/// The number of keys that one step of `FLUSHDB` deletes.
-const DELETED: usize = 256;
+/// The number of keys that one step of `RANDOMKEY` visits.
+const SAMPLED: usize = 256;
 
 /// A command about all keys.
 pub enum Walk {
@@ -142,7 +142,7 @@ impl Walk {
                 .await?;
             }
             Walk::Flush { .. } => {
-                flush(open).await?;
+                open.replica.clear().await?;
                 reply.ok();
                 return Ok(());
             }
@@ -193,7 +193,7 @@ async fn random(open: &Open, sees: Sees<'_>) -> Result<Option<Bytes>, Failure> {
             let (now, mut found) = (time_of_day(), None);
             cursor = open
                 .replica
-                .scan(cursor, DELETED, now, |key, value| {
+                .scan(cursor, SAMPLED, now, |key, value| {
                     if found.is_none() && value.kind(now).is_some() && sees(&key) {
                         found = Some(key);
                     }
@@ -209,29 +209,4 @@ async fn random(open: &Open, sees: Sees<'_>) -> Result<Option<Bytes>, Failure> {
         }
     }
     Ok(None)
-}
-
-/// Deletes all keys of a keyspace that this member's replica has, some at a time.
-///
-/// # Errors
-/// A deletion was not acknowledged in time. Some keys may be left.
-pub async fn flush(open: &Open) -> Result<(), Failure> {
-    let mut cursor = 0;
-    loop {
-        let (now, mut found) = (time_of_day(), Vec::new());
-        cursor = open
-            .replica
-            .scan(cursor, DELETED, now, |key, value| {
-                found.extend(value.kind(now).is_some().then_some(key));
-            })
-            .await?;
-        let begin = |key: &Bytes| open.replica.begin_update(key, Operation::Delete, (None, None));
-        let begun: Vec<_> = found.iter().map(begin).collect::<Result<_, _>>()?;
-        for waiting in begun {
-            waiting.answer().await?;
-        }
-        if cursor == 0 {
-            return Ok(());
-        }
-    }
 }

@@ -158,8 +158,13 @@ pub fn reply(answer: Answer, told: Told, reply: &mut Reply<'_>) {
     }
 }
 
-/// Tells the client the answers of operations on several keys. None of these operations can be refused.
+/// Tells the client the answers of operations on several keys. If one was refused, the others stay applied.
 pub fn reply_to_all(answers: &[Answer], told: Told, reply: &mut Reply<'_>) {
+    if let Some(Answer::Refused(refusal)) =
+        answers.iter().find(|it| matches!(it, Answer::Refused(_)))
+    {
+        return reply.error(refusal.to_string());
+    }
     match told {
         Told::Count => {
             let done = answers.iter().filter(|answer| **answer == Answer::Done(true));

@@ -107,7 +107,9 @@ fn the_ring_shows_where_keys_are_and_would_be() {
         heading.starts_with("NAME") && carts.starts_with("carts") && orders.starts_with("orders")
     );
     assert!(
-        carts.ends_with("the same") && total.ends_with("of 2 keyspaces would change"),
+        carts.contains("n2")
+            && carts.ends_with(" %")
+            && total.ends_with("of 2 keyspaces would change"),
         "{planned}"
     );
     let (code, _, error) = member.run(&["ring", "what-if", "--remove", "n9"], "");

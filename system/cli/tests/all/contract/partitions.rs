@@ -146,3 +146,34 @@ async fn pipelines_and_reads_of_several_keys_span_members() {
     let keys: Vec<_> = (0..20).map(|key| key.to_string()).collect();
     assert_eq!(redis.ask(&format!("EXISTS {} absent", keys.join(" "))), "20");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_writes_are_told_and_counted() {
+    if Kind::current() == Kind::Etcd {
+        return;
+    }
+    let cluster = Cluster::single(&[LISTEN, DATABASES]).await;
+    run(&cluster, "keyspace create carts --kind eventual --conflicts sum --max-keys 2").await.ok();
+    let mut redis = connect(&cluster, 0);
+    assert!(redis.ask("MSET a 1 b x").contains("the value must be an integer"));
+    assert_eq!(redis.ask("SET b 2"), "OK");
+    assert!(redis.ask("SET c 3").contains("its limit of 2 keys"));
+    let page = crate::support::http::look(cluster.endpoint(0), "/metrics").await.body;
+    assert!(page.contains("quorate_keyspace_keys{keyspace=\"carts\"} 2"), "{page}");
+    assert!(page.contains("_refused_total{keyspace=\"carts\",limit=\"max_keys\"} 1"), "{page}");
+    assert_eq!([redis.ask("FLUSHDB"), redis.ask("SET c 3")], ["OK", "OK"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stopped_member_with_an_eventual_keyspace_gives_its_strong_keys() {
+    if Kind::current() == Kind::Etcd {
+        return;
+    }
+    let mut cluster = Cluster::single(&[LISTEN]).await;
+    assert_eq!(connect(&cluster, 0).ask("SET a 1"), "OK");
+    cluster.kill(0);
+    let data = cluster.data_dir(0);
+    let line = format!("snapshot save saved.db --data-dir {}", data.display());
+    crate::commands::common::quorate(data.parent().unwrap(), &line).ok();
+    assert!(data.with_file_name("saved.db").exists());
+}

@@ -28,8 +28,9 @@ pub fn too_many(keyspace: &str, asked: u32, all: u32) -> Status {
 
 /// Fewer replicas than needed answered in time.
 pub fn too_few(keyspace: &str, needed: u32, all: u32) -> Status {
+    let fewer = if needed > 1 { "ask for fewer, or " } else { "" };
     Status::unavailable(format!(
-        "quorate: fewer than {needed} of the {all} replicas of keyspace {keyspace:?} answered in time: ask for fewer, or wait until more of them \
+        "quorate: fewer than {needed} of the {all} replicas of keyspace {keyspace:?} answered in time: {fewer}wait until more of them \
          are back; a write may still spread"
     ))
 }
