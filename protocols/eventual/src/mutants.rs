@@ -52,7 +52,7 @@ pub mod moves {
     quorate_base::mutants! {
         EVENTUAL_723_FORWARDED_UPDATE_IS_REPEATED = 723, "doubled increments", "counters-are-exact",
             "An update of a plain key goes to a second replica when the first one is silent.";
-        EVENTUAL_724_OTHER_EPOCHS_ARE_SERVED = 724, "outdated coordinators", "reads-see-acknowledged-writes",
+        EVENTUAL_724_OTHER_EPOCHS_ARE_SERVED = 724, "outdated coordinators", "majorities-have-acknowledged-writes",
             "A replica acknowledges a write of an earlier layout after the next owners have copied its keys.";
         EVENTUAL_725_RESTART_FORGETS_LAYOUT = 725, "outdated catalogues", "epochs-never-go-back",
             "A replica that restarts returns to the older layout of its catalogue.";
@@ -60,9 +60,9 @@ pub mod moves {
             "A next owner reports its copy before the last page is on its disk.";
         EVENTUAL_727_FORMER_OWNER_KEEPS_KEYS = 727, "moves without cleanup", "only-owners-have-keys",
             "A former owner keeps its keys, and brings deleted ones back when it owns them again.";
-        EVENTUAL_728_COPY_FROM_ONE_OWNER = 728, "streaming from one replica", "reads-see-acknowledged-writes",
+        EVENTUAL_728_COPY_FROM_ONE_OWNER = 728, "streaming from one replica", "majorities-have-acknowledged-writes",
             "A next owner copies from one current owner, which may have missed writes.";
-        EVENTUAL_729_REGISTERS_ARE_NOT_COPIED = 729, "scylladb/scylladb#5251", "linearizable",
+        EVENTUAL_729_REGISTERS_ARE_NOT_COPIED = 729, "scylladb/scylladb#5251", "majorities-have-acknowledged-writes",
             "A move copies the plain keys, but not the registers of serial keys.";
         EVENTUAL_730_TOMBSTONES_ARE_NOT_COPIED = 730, "resurrected keys", "deleted-keys-stay-deleted",
             "A next owner takes an old version from one current owner, and ignores the tombstone of another.";

@@ -39,6 +39,6 @@ quorate_base::mutants! {
         "A new leader proposes new values in instances that are decided already.";
     PAXOS_477_OLD_VALUE_DELIVERED = 477, "log of an earlier leader", "one-log",
         "A learner delivers what it accepted from an earlier leader, though it was replaced.";
-    PAXOS_722_NO_MAJORITY_OF_NEXT_ACCEPTORS = 722, "scylladb/scylladb#5251", "linearizable",
+    PAXOS_722_NO_MAJORITY_OF_NEXT_ACCEPTORS = 722, "scylladb/scylladb#5251", "majorities-have-acknowledged-writes",
         "During a move the current acceptors alone choose a state, after the next ones have copied the register.";
 }

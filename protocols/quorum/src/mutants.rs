@@ -35,8 +35,8 @@ quorate_base::mutants! {
         "A replica continues the updates of a deleted version in the next one.";
     QUORUM_616_HINT_COUNTS_AS_REPLICA = 616, "sloppy quorums", "reads-see-acknowledged-writes",
         "A write is acknowledged because hints stand in for the replicas that did not answer.";
-    QUORUM_720_NO_QUORUM_OF_NEXT_OWNERS = 720, "writes during a move", "reads-see-acknowledged-writes",
+    QUORUM_720_NO_QUORUM_OF_NEXT_OWNERS = 720, "writes during a move", "majorities-have-acknowledged-writes",
         "A write during a move is acknowledged by the current replicas alone, after the next ones have copied the key.";
-    QUORUM_721_NO_QUORUM_OF_CURRENT_OWNERS = 721, "reads during a move", "reads-see-acknowledged-writes",
+    QUORUM_721_NO_QUORUM_OF_CURRENT_OWNERS = 721, "reads during a move", "majorities-have-acknowledged-writes",
         "A read during a move is answered by the next replicas alone, before they have copied the key.";
 }

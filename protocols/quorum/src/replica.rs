@@ -234,7 +234,7 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
             if voucher != Some(self.voucher) && !any {
                 return None;
             }
-            if known.is_none() && state.is_tombstone() {
+            if known.is_none() && state.is_tombstone() && !mutant!(QUORUM_613_LATE_BURIAL_REVIVES) {
                 // There is nothing to delete, and the tombstone would have to be collected again.
                 return Some((state.newest(), Ticket(0)));
             }

@@ -67,6 +67,18 @@ impl Key {
         Ok(())
     }
 
+    /// Checks that at most `spare` of these copies lack any one acknowledged write.
+    pub fn check_copies(&self, copies: &[Option<Value>], spare: usize) -> Result<(), Violation> {
+        let property = "majorities-have-acknowledged-writes";
+        for write in (0..self.begun).map(|n| self.acknowledged & 1 << n) {
+            let lacks = |copy: &&Option<Value>| self.check(copy.as_ref(), write, property).is_err();
+            if copies.iter().filter(lacks).count() > spare {
+                return Err(Violation::new(property, format!("{self:?} is stored as {copies:?}")));
+            }
+        }
+        Ok(())
+    }
+
     /// Checks the value that a replica has at the end.
     pub fn check_final(&self, value: Option<&Value>) -> Result<(), Violation> {
         self.check(value, self.acknowledged, "acknowledged-writes-survive")
@@ -141,6 +153,11 @@ impl Clients {
         self.last_id += 1;
         self.open.insert(self.last_id, (at, open));
         Question { id: self.last_id, key: key.name.clone(), ask }
+    }
+
+    /// The position of the key that an unanswered request writes.
+    pub fn written_by(&self, id: u64) -> Option<usize> {
+        self.open.get(&id).filter(|(_, open)| matches!(open, Open::Write(_))).map(|(at, _)| *at)
     }
 
     /// Handles an answer.

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `nodes 4 [owners=123]` | starts the nodes; each digit names a first owner of all keys |
 //! | `put 1 k a [w=1]`, `delete 1 k [w=1]`, `read 1 k` | asks node 1; quorums are majorities |
+//! | `count 1 k` | adds one to a serial key |
 //! | `copying 1 123 124 epoch=1` | tells node 1 that the keys move from the nodes 1, 2 and 3 to the nodes 1, 2 and 4 |
 //! | `cleaning 1 124 epoch=2`, `settled 1 124 epoch=3` | tells it the next phases |
 //!
-//! Keys of `expect`: `epoch`; `finished`, which is an epoch or `no`; any other key has its text at that replica, `deleted` or `none`.
+//! Keys of `expect`: `epoch`; `idle`, whether all requests have their answers; `serial`, the number of serial keys;
+//! `finished`, which is an epoch or `no`; any other key has its text at that replica, `deleted` or `none`.
 
 use super::{EventualLab, ORIGIN, replica};
 use crate::serial::put;
@@ -15,7 +17,7 @@ use bytes::Bytes;
 use quorate_base::NodeId;
 use quorate_cluster::wires::Start;
 use quorate_cluster::{Args, Fallible, Scripted, Wires};
-use quorate_eventual::{Ask, Node, Operation, Question, Request};
+use quorate_eventual::{Ask, Node, Operation, Question, Request, SerialOperation, read_all};
 use quorate_ring::{Assignment, Layout, Owners, Phase};
 use quorate_store::MemEngine;
 
@@ -49,6 +51,7 @@ impl Scripted for EventualLab {
         let ask = match args.verb {
             "put" => Ask::Update { operation: put(args.word(1)?), answers: 1, acks },
             "delete" => Ask::Update { operation: Operation::Delete, answers: 1, acks },
+            "count" => Ask::Serial(SerialOperation::Update(Operation::Add(1))),
             "read" => Ask::Read { answers: Owners::MAJORITY },
             "copying" => {
                 return layout(Phase::Copying { next: owners(args.word(1)?)?, lost: Vec::new() });
@@ -65,6 +68,10 @@ impl Scripted for EventualLab {
         let replica = node.replica()?;
         Some(match (key, replica.plain().state(key.as_bytes())) {
             ("epoch", _) => node.layout().epoch.to_string(),
+            ("idle", _) => replica.is_idle().to_string(),
+            ("serial", _) => {
+                read_all(&replica.store().view(), &Default::default(), true).count().to_string()
+            }
             ("finished", _) => {
                 replica.finished().map_or("no".to_owned(), |epoch| epoch.to_string())
             }

@@ -46,13 +46,31 @@ fn members(world: &World) -> Vec<NodeId> {
     world.nodes().filter(|node| !world.member(*node).gone).collect()
 }
 
-/// What each owner has of a plain key.
+/// What the current owners of a key have on disk, as far as they are up.
 fn copies(world: &World, key: &Key) -> Vec<Option<Value>> {
-    let copy = |node| {
-        let state = world.protocol(node)?.node.replica()?.plain().state(&key.name)?;
+    let range =
+        KeyRange { start: key.name.clone(), end: Some([&key.name[..], &[0]].concat().into()) };
+    let copy = |member: &Member| {
+        let view = member.node.replica()?.store().view();
+        let (_, state) = read_all(&view, &range, key.used_as == Use::Serial).next()?.ok()?;
         Some(state.value(ORIGIN)?.into_owned())
     };
-    world.load.operator.keyspace().layout().owners_of(&key.name).all().map(copy).collect()
+    let layout = world.load.operator.keyspace().layout();
+    layout
+        .owners_of(&key.name)
+        .survivors()
+        .filter_map(|node| world.protocol(node))
+        .map(copy)
+        .collect()
+}
+
+/// Checks that any majority of the current owners would find the acknowledged writes of these keys. Repairs soon hide a gap from the clients' reads.
+fn check_majorities(world: &mut World, keys: impl IntoIterator<Item = usize>) {
+    let (clients, spare) = (&world.load.clients, (world.load.operator.keyspace().copies() - 1) / 2);
+    let keys = keys.into_iter().map(|at| &clients.keys[at]);
+    let mut keys = keys.filter(|key| clients.uses_majorities || key.used_as == Use::Serial);
+    let verdict = keys.try_for_each(|key| key.check_copies(&copies(world, key), spare));
+    world.check(verdict);
 }
 
 fn plain_keys(world: &World) -> impl Iterator<Item = &Key> {
@@ -145,6 +163,7 @@ fn watch_convergence(world: &mut World, has_caught_up: bool) {
 
 fn answered(world: &mut World, id: u64, told: Told) {
     world.count(if told == Told::Unknown || told.is_refusal() { "failures" } else { "answers" });
+    let written = world.load.clients.written_by(id);
     let verdict = match told {
         told if id > FIRST_ID => world.load.clients.answered(id, &told),
         Told::Serial(answer) => world
@@ -157,6 +176,7 @@ fn answered(world: &mut World, id: u64, told: Told) {
             .answered(SerialEvent { id, outcome: SerialOutcome::Unknown }, world.now),
     };
     world.check(verdict);
+    check_majorities(world, written);
 }
 
 impl Workload for EventualLab {
@@ -188,7 +208,13 @@ impl Workload for EventualLab {
             MemberEvent::Node(event @ Event::WrongClock { .. }) => {
                 world.fail(Violation::new("no-refusal", format!("{event:?}")));
             }
-            MemberEvent::Propose(change) => world.load.operator.apply(change),
+            MemberEvent::Propose(change) => {
+                let before = world.load.operator.keyspace().number;
+                world.load.operator.apply(change);
+                if world.load.operator.keyspace().number != before {
+                    check_majorities(world, 0..world.load.clients.keys.len());
+                }
+            }
             MemberEvent::Arrived(from, id, message) => {
                 if world.load.arrived.insert((node, id)) {
                     world.feed(node, Input::Request(MemberRequest::Deliver(from, message)));

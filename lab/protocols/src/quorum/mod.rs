@@ -35,15 +35,16 @@ impl Merge for Words {
     }
 }
 
-/// An update adds words, and returns those that were there before.
+/// An update adds words, and returns those that were there before. The word `ACTOR` stands for the actor of the update.
 impl Update for Words {
     type Operation = Words;
     type Answer = Words;
 
-    fn update(known: Option<&Words>, new: &Words, _by: &Author) -> (Updated<Words>, Words) {
+    fn update(known: Option<&Words>, new: &Words, by: &Author) -> (Updated<Words>, Words) {
         let known = known.cloned().unwrap_or_default();
         let mut words = known.clone();
-        words.merge(new);
+        let signed = |word: &String| word.replace("ACTOR", &by.actor.to_string());
+        words.0.extend(new.0.iter().map(signed));
         (Updated::Added(words), known)
     }
 }
