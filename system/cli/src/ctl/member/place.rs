@@ -136,7 +136,7 @@ fn keyspaces(count: u32) -> String {
 
 fn stuck(place: &MemberPlace) -> String {
     format!(
-        "member {} must keep {}, with more replicas than there are other members that take \
+        "member {} must keep {}. Each has more replicas than there are other members that take \
          keyspaces: add a member, or lower the number of replicas (quorate keyspace alter NAME --replicas N). The member goes on draining \
          until quorate member drain {} --undo",
         name(place),
