@@ -29,8 +29,12 @@ impl Redis {
             return None;
         }
         let directory = tempfile::tempdir().expect("a directory");
+        // In cluster mode, all servers without a client port would use port 10000 for their bus.
+        let bus = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr());
+        let bus = bus.expect("a free port").port().to_string();
         let process = Command::new("redis-server")
             .args(["--port", "0", "--save", "", "--enable-debug-command", "yes"])
+            .args(["--bind", "127.0.0.1", "--cluster-port", &bus])
             .args(["--unixsocket", "socket", "--dir"])
             .arg(directory.path())
             .args(options)
