@@ -97,7 +97,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             return;
         }
         // This message may be so late that the key was deleted meanwhile, and its tombstone collected.
-        let is_late = known.is_none()
+        let is_late = known.is_none_or(|known| known.oldest() > state.oldest())
             && state.oldest() <= self.replica.floor()
             && !self.replica.includes(&key, &state);
         if is_late || !self.hints.fits(&self.config, &key, known, &merged) {

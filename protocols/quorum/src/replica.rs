@@ -147,9 +147,10 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         self.fetch(key).1
     }
 
-    /// True if the replica has all of this state.
+    /// True if the replica has all of this state, and no write or deletion has replaced a part of it.
     pub(crate) fn includes(&self, key: &[u8], state: &KeyState<V>) -> bool {
-        let Some(known) = self.state(key) else { return false };
+        let known = self.state(key).filter(|known| known.oldest() <= state.oldest());
+        let Some(known) = known else { return false };
         let mut merged = known.clone();
         merged.merge(state);
         merged == known
