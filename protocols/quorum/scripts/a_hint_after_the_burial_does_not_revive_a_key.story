@@ -1,6 +1,6 @@
 # Replica 3 misses a write, and the coordinator still waits for it. The key is deleted, and the collection of its tombstone begins.
 nodes 3 timeout=1s retry=5s
-put 1 k old id=1
+put 1 k old id=1 nodes=123
 drop to=3
 stabilize
 advance 500ms
@@ -50,12 +50,11 @@ advance 500ms
 run 6s
 expect 3 k=none
 ---
-n1 → n4 Hint { owner: NodeId(3), key: b"k", state: old of 0ns+1@n7773 }
+n1 HintDropped { owner: NodeId(3), key: b"k" }
 n2 ← n1 Bury { token: #4, key: b"k", stamp: 500ms@n7773, replica: true }
 n2 → n1 Buried { token: #4 }
 n3 ← n1 Bury { token: #4, key: b"k", stamp: 500ms@n7773, replica: true }
 n3 → n1 Buried { token: #4 }
-n4 ← n1 Hint { owner: NodeId(3), key: b"k", state: old of 0ns+1@n7773 } (lost)
 n1 ← n2 Buried { token: #4 }
 n1 ← n3 Buried { token: #4 }
 n1 writes #4 Collected(b"k")
