@@ -104,7 +104,7 @@ impl Message {
 pub enum Request {
     /// A question for any replica of its key. Exactly one [`Event::Told`] follows. The id must be below 2^63.
     Ask(Question),
-    /// The same for the replica on one node.
+    /// A question for the replica on one node.
     AskNode(NodeId, Question),
     /// The catalogue has this layout. The node ignores an older one than it knows.
     Layout(Layout),

@@ -35,7 +35,7 @@ const TIMEOUT: Duration = Duration::from_millis(2_500);
 const WARN: Duration = Duration::from_secs(60);
 /// The journal keeps at most this many writes that the engine could have on disk.
 const UNSYNCED: u64 = 100_000;
-/// The same for a replica without new writes.
+/// The journal of a replica without new writes keeps at most this many.
 const UNSYNCED_AT_REST: u64 = 1_000;
 /// The size of the row cache that all replicas share.
 const ROW_CACHE_BYTES: u64 = 32 << 20;
@@ -79,11 +79,11 @@ struct Worker {
     waiting: Vec<Opened>,
     /// Replicas that close when they are idle.
     closing: Vec<GroupId>,
-    /// Created for the first replica.
+    /// The row cache, which is created for the first replica.
     rows: Option<Arc<RowCache>>,
     /// The members that gossip suspects.
     suspects: BTreeSet<NodeId>,
-    /// These, and the members whose connections have failed. A connection tells of a killed process sooner than gossip does.
+    /// The suspects, and the members whose connections have failed. A connection tells of a killed process sooner than gossip does.
     avoided: BTreeSet<NodeId>,
     /// When the next warning about a wrong clock may be logged.
     warns_at: Instant,
