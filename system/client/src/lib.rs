@@ -23,8 +23,10 @@ mod call;
 mod calls;
 mod channel;
 pub mod compare;
+pub mod config;
 mod connect;
 pub mod data;
+pub mod discovery;
 mod encoded;
 mod error;
 mod fence;
@@ -37,6 +39,7 @@ mod opener;
 mod options;
 mod picker;
 mod session;
+pub mod sync;
 mod watch;
 
 pub use data::{Data, WriteError};

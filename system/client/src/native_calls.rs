@@ -1,6 +1,5 @@
 //! The calls of Quorate's own API for guards, keyspaces, backups and members. Those for keys are in [`crate::data`].
 
-use quorate_wire::etcd::rpcs::Rpc;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::backup_client::BackupClient;
 use tonic::Streaming;
@@ -10,19 +9,21 @@ use crate::{Client, Error};
 
 macro_rules! calls {
     ($($(#[$doc:meta])* $kind:ident $rpc:ident as $name:ident: $ask:ident -> $answer:ident;)*) => {
-        impl Client {
+        impl $crate::Client {
             $(
                 $(#[$doc])*
                 ///
                 /// # Errors
-                /// Any [`Error`]. An etcd server does not have this call and answers Unimplemented.
-                pub async fn $name(&self, request: pb::$ask) -> Result<pb::$answer, Error> {
-                    self.exchange(Kind::$kind, Rpc::$rpc, &request).await
+                /// Any error of a call. An etcd server does not have this call and answers Unimplemented.
+                pub async fn $name(&self, request: $crate::native::$ask) -> Result<$crate::native::$answer, $crate::Error> {
+                    self.exchange($crate::call::Kind::$kind, $crate::etcd::rpcs::Rpc::$rpc, &request).await
                 }
             )*
         }
     };
 }
+
+pub(crate) use calls;
 
 calls! {
     /// Makes writes under a prefix require the fencing token of a lock.

@@ -22,11 +22,15 @@ mod access;
 pub mod audit;
 mod backup;
 mod config;
+mod configuration;
+mod consul;
 pub mod convert;
 mod data;
+mod discovery;
 mod errors;
 mod etcd;
 mod front;
+mod ids;
 mod keyspace;
 mod large;
 #[cfg(test)]
@@ -41,6 +45,7 @@ mod service;
 mod services;
 mod tls_settings;
 mod trace;
+mod transact;
 
 pub use access::identity::PeerIdentity;
 pub use access::token::{JwtError, JwtKeys, TokenKind, TokenOptions};

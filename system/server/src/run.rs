@@ -12,7 +12,6 @@ use crate::front::{Front, FrontOptions};
 use crate::keyspace::Keyspaces;
 use crate::keyspace::admin::KeyspaceService;
 use crate::keyspace::forward::Members;
-use crate::keyspace::placement;
 use crate::keyspace::places::PlacementService;
 use crate::member::gossip::GossipService;
 use crate::metrics::Metrics;
@@ -22,9 +21,8 @@ use crate::service::{Limits, Service};
 use crate::services::Services;
 use crate::tls_settings;
 use crate::trace::Tracer;
-use quorate_base::{Instant, NodeId};
 use quorate_host::{Host, HostOptions, PeerTls};
-use quorate_store::{Action, AutoCompactor, MemberPlaceChange, Retention};
+use quorate_store::MemberPlaceChange;
 use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
@@ -32,7 +30,6 @@ use quorate_wire::native::v1::backup_server::BackupServer;
 use quorate_wire::native::v1::gossip_server::GossipServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
-use std::collections::BTreeMap;
 use std::io;
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -45,12 +42,6 @@ use tonic_health::server::{HealthReporter, HealthService};
 
 /// How often requests that have waited too long are failed.
 pub const EXPIRE_EVERY: Duration = Duration::from_millis(200);
-
-/// How often this member checks that its published name and client URLs are right.
-const PUBLISH_EVERY: Duration = Duration::from_millis(250);
-
-/// How often the free disk space is checked.
-const SPACE_EVERY: Duration = Duration::from_secs(2);
 
 /// The least time between progress notifications, whatever was configured.
 const MIN_PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -119,7 +110,7 @@ pub fn run_at(
         tokio::select! {
             () = &mut stop => Ok(()),
             why = host.failed() => Err(ServeError::Fatal(why)),
-            () = run_periodic_work(&service, &config, place, &health) => Ok(()),
+            () = crate::member::periodic::run(&service, &config, place, &health) => Ok(()),
         }
     });
     if ending.is_ok() {
@@ -347,102 +338,4 @@ fn router(
     let rest = rest.into_axum_router().fallback(crate::router::unknown_call);
     let services = Services { rest: Routes::from(rest), ..services };
     Ok(Router { services, keyspaces: Keyspaces::new(limit, members) })
-}
-
-/// The periodic work of a serving member; never returns. All parts run concurrently: raising an alarm may wait for a quorum,
-/// and `expire` ends such a wait.
-async fn run_periodic_work(
-    service: &Arc<Service>,
-    config: &Config,
-    place: &MemberPlaceChange,
-    health: &HealthReporter,
-) {
-    let announce = crate::member::ready::announce(service, config, health);
-    let expire = async {
-        let mut ticks = tokio::time::interval(EXPIRE_EVERY);
-        loop {
-            ticks.tick().await;
-            service.host.expire();
-            service.host.tokens().purge(service.tokens.ttl);
-        }
-    };
-    let space = async {
-        let mut ticks = tokio::time::interval(SPACE_EVERY);
-        loop {
-            ticks.tick().await;
-            service.space.watch().await;
-        }
-    };
-    let publish = async {
-        let mut ticks = tokio::time::interval(PUBLISH_EVERY);
-        // The place is published once, because an operator may change it later.
-        let mut has_place = *place == MemberPlaceChange::default();
-        loop {
-            ticks.tick().await;
-            service.host.publish_itself().await;
-            has_place = has_place || placement::publish(service, place).await;
-        }
-    };
-    let audit = async {
-        if let Some(audit) = &service.audit {
-            audit.keep(&service.host, service.limits.max_request_bytes).await;
-        }
-    };
-    let compact = compact(service, config.auto_compaction);
-    let redis = async {
-        let edge = &config.edge;
-        if !edge.listen_redis_urls.is_empty() && edge.redis_databases.is_empty() {
-            crate::redis::create_default(service).await;
-        }
-    };
-    let election = config.election_timeout;
-    let compare = crate::member::corruption::watch_over(service, config.corruption, election);
-    let downgrade = crate::member::downgrade::watch_over(service, config.downgrade_check);
-    let rebalance = crate::keyspace::rebalance::watch_over(service);
-    let users = crate::access::users::keep_confirmed(service);
-    let state = async { tokio::join!(space, compact, compare, downgrade) };
-    tokio::join!(announce, expire, publish, audit, state, rebalance, users, redis);
-}
-
-/// Compacts all keyspaces automatically. Only the leader of a keyspace does this, and the compaction goes through its log.
-async fn compact(service: &Service, retention: Option<Retention>) {
-    let Some(retention) = retention else { return };
-    let mut retainers = BTreeMap::new();
-    let mut ticks = tokio::time::interval(AutoCompactor::new(retention).pace());
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let origin = std::time::Instant::now();
-    loop {
-        ticks.tick().await;
-        let now = Instant(origin.elapsed().as_nanos() as u64);
-        let open = service.host.all_keyspaces();
-        retainers.retain(|group, _| open.iter().any(|keyspace| keyspace.group() == *group));
-        for keyspace in open {
-            let retainer = retainers.entry(keyspace.group());
-            let retainer = retainer.or_insert_with(|| AutoCompactor::new(retention));
-            let (revision, compacted) = {
-                let view = keyspace.view();
-                (view.revision(), view.compacted())
-            };
-            let due = retainer.observe(now, revision, compacted);
-            let me = Some(NodeId(service.host.member_id()));
-            if let Some(revision) = due.filter(|_| keyspace.status().leader == me) {
-                compact_up_to(service, &keyspace, revision).await;
-            }
-        }
-    }
-}
-
-async fn compact_up_to(service: &Service, keyspace: &Host, revision: i64) {
-    let (caller, limit) = (service.host.myself(), service.limits.max_request_bytes);
-    match keyspace.propose(caller, Action::Compact { revision }, limit).await {
-        Ok(outcome) if outcome.result.is_ok() => {
-            tracing::info!(
-                revision,
-                keyspace = keyspace.keyspace_name(),
-                "compacted automatically"
-            );
-        }
-        // Another compaction was faster, or there is no quorum: the next interval tries again.
-        Ok(_) | Err(_) => {}
-    }
 }

@@ -81,6 +81,12 @@ pub struct Service {
     pub surveys: Arc<Counter>,
     /// The locks and cursors of Redis clients.
     pub redis: strong::Shared,
+    /// The index of the service catalogue, and the health checks that this member runs.
+    pub discovery: Arc<crate::discovery::Shared>,
+    /// The state that the requests of Consul clients share.
+    pub consul: Arc<crate::consul::Shared>,
+    /// This member's generator of unique ids.
+    pub ids: Arc<crate::ids::Shared>,
 }
 
 impl Service {
@@ -109,6 +115,9 @@ impl Service {
             events: Arc::default(),
             queue_wakes: Arc::default(),
             surveys: Arc::default(),
+            discovery: Arc::default(),
+            consul: Arc::default(),
+            ids: Arc::default(),
             redis: strong::Shared::default(),
         }))
     }
@@ -134,6 +143,9 @@ impl Service {
             events: self.events.clone(),
             queue_wakes: self.queue_wakes.clone(),
             surveys: self.surveys.clone(),
+            discovery: self.discovery.clone(),
+            consul: self.consul.clone(),
+            ids: self.ids.clone(),
             redis: strong::Shared::default(),
         })
     }

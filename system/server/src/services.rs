@@ -62,6 +62,7 @@ impl Services {
             .add_service(election.max_decoding_message_size(limit))
             .add_service(redis.max_decoding_message_size(limit))
             .add_service(guard.max_decoding_message_size(limit));
+        let rest = crate::configuration::add_to(rest, service, limit);
         Services {
             service: service.clone(),
             kv: kv.max_decoding_message_size(limit),

@@ -13,9 +13,11 @@ mod access;
 mod alarm;
 mod answers;
 mod auth;
+mod barrier;
 mod check;
 mod compaction;
 mod compare;
+mod config;
 mod defrag;
 mod del;
 mod downgrade;
@@ -31,6 +33,7 @@ mod info;
 mod json;
 mod keeper;
 mod keyspace;
+mod latch;
 mod lease;
 mod lock;
 mod login;
@@ -43,6 +46,8 @@ mod put;
 mod quote;
 mod ring;
 mod role;
+mod semaphore;
+mod service;
 mod snapshot;
 pub mod suspicion;
 mod txn;
@@ -117,6 +122,11 @@ enum Command {
     Downgrade(downgrade::Command),
     Lock(lock::Arguments),
     Elect(elect::Arguments),
+    Latch(Box<latch::Arguments>),
+    Barrier(Box<barrier::Arguments>),
+    Semaphore(Box<semaphore::Arguments>),
+    Config(Box<config::Arguments>),
+    Service(Box<service::Arguments>),
     /// Enable or disable authentication
     #[command(subcommand)]
     Auth(auth::Command),
@@ -198,6 +208,11 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Downgrade(command) => downgrade::run(command, global).await,
         Command::Lock(arguments) => lock::run(arguments, global, is_etcdctl).await,
         Command::Elect(arguments) => elect::run(arguments, global).await,
+        Command::Latch(arguments) => latch::run(*arguments, global).await,
+        Command::Barrier(arguments) => barrier::run(*arguments, global).await,
+        Command::Semaphore(arguments) => semaphore::run(*arguments, global).await,
+        Command::Config(arguments) => config::run(*arguments, global).await,
+        Command::Service(arguments) => service::run(*arguments, global).await,
         Command::Auth(command) => auth::run(command, global).await,
         Command::User(command) => user::run(command, global).await,
         Command::Role(command) => role::run(command, global).await,

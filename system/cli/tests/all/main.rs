@@ -4,4 +4,5 @@ mod commands;
 mod contract;
 mod faults;
 mod redis;
+mod services;
 mod support;

@@ -58,6 +58,21 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::DataNewOperationId => Needs::User,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
         Rpc::RedisExecute => Needs::Keys,
+        Rpc::ConfigSet
+        | Rpc::ConfigGet
+        | Rpc::ConfigList
+        | Rpc::ConfigHistory
+        | Rpc::ConfigDiff
+        | Rpc::ConfigRollback
+        | Rpc::ConfigRelease
+        | Rpc::ConfigDelete
+        | Rpc::ConfigWatch => Needs::Keys,
+        Rpc::DiscoveryRegister
+        | Rpc::DiscoveryDeregister
+        | Rpc::DiscoveryUpdateCheck
+        | Rpc::DiscoveryList
+        | Rpc::DiscoveryResolve
+        | Rpc::DiscoveryWatch => Needs::Keys,
         Rpc::GuardList => Needs::User,
         Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceDelete | Rpc::KeyspaceSync => {
             Needs::Root
@@ -118,6 +133,8 @@ pub fn is_long(rpc: Rpc) -> bool {
             | Rpc::WatchWatch
             | Rpc::DataScan
             | Rpc::DataWatch
+            | Rpc::ConfigWatch
+            | Rpc::DiscoveryWatch
             | Rpc::LeaseLeaseKeepAlive
             | Rpc::LockLock
             | Rpc::ElectionCampaign

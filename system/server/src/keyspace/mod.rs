@@ -33,11 +33,12 @@ use tonic::Status;
 use usage::Usage;
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
-const OF_THE_CLUSTER: [&str; 7] = [
+const OF_THE_CLUSTER: [&str; 8] = [
     "/etcdserverpb.Auth/",
     "/etcdserverpb.Cluster/",
     "/etcdserverpb.Maintenance/Downgrade",
     "/quorate.v1.Backup/",
+    "/quorate.v1.Discovery/",
     "/quorate.v1.Gossip/",
     "/quorate.v1.Keyspace/",
     "/quorate.v1.Placement/",

@@ -8,6 +8,7 @@ pub mod health;
 pub mod leadership;
 pub mod learner;
 pub mod notify;
+pub mod periodic;
 pub mod ready;
 pub mod space;
 pub mod version;

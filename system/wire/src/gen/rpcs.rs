@@ -147,11 +147,41 @@ pub enum Rpc {
     BackupSave,
     /// `/quorate.v1.Redis/Execute`
     RedisExecute,
+    /// `/quorate.v1.Config/Set`
+    ConfigSet,
+    /// `/quorate.v1.Config/Get`
+    ConfigGet,
+    /// `/quorate.v1.Config/List`
+    ConfigList,
+    /// `/quorate.v1.Config/History`
+    ConfigHistory,
+    /// `/quorate.v1.Config/Diff`
+    ConfigDiff,
+    /// `/quorate.v1.Config/Rollback`
+    ConfigRollback,
+    /// `/quorate.v1.Config/Release`
+    ConfigRelease,
+    /// `/quorate.v1.Config/Delete`
+    ConfigDelete,
+    /// `/quorate.v1.Config/Watch`
+    ConfigWatch,
+    /// `/quorate.v1.Discovery/Register`
+    DiscoveryRegister,
+    /// `/quorate.v1.Discovery/Deregister`
+    DiscoveryDeregister,
+    /// `/quorate.v1.Discovery/UpdateCheck`
+    DiscoveryUpdateCheck,
+    /// `/quorate.v1.Discovery/List`
+    DiscoveryList,
+    /// `/quorate.v1.Discovery/Resolve`
+    DiscoveryResolve,
+    /// `/quorate.v1.Discovery/Watch`
+    DiscoveryWatch,
 }
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 73] = [
+    pub const ALL: [Rpc; 88] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -225,6 +255,21 @@ impl Rpc {
         Rpc::GossipAvoid,
         Rpc::BackupSave,
         Rpc::RedisExecute,
+        Rpc::ConfigSet,
+        Rpc::ConfigGet,
+        Rpc::ConfigList,
+        Rpc::ConfigHistory,
+        Rpc::ConfigDiff,
+        Rpc::ConfigRollback,
+        Rpc::ConfigRelease,
+        Rpc::ConfigDelete,
+        Rpc::ConfigWatch,
+        Rpc::DiscoveryRegister,
+        Rpc::DiscoveryDeregister,
+        Rpc::DiscoveryUpdateCheck,
+        Rpc::DiscoveryList,
+        Rpc::DiscoveryResolve,
+        Rpc::DiscoveryWatch,
     ];
 
     /// The call under a path.
@@ -303,6 +348,21 @@ impl Rpc {
             "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
+            "/quorate.v1.Config/Set" => Some(Rpc::ConfigSet),
+            "/quorate.v1.Config/Get" => Some(Rpc::ConfigGet),
+            "/quorate.v1.Config/List" => Some(Rpc::ConfigList),
+            "/quorate.v1.Config/History" => Some(Rpc::ConfigHistory),
+            "/quorate.v1.Config/Diff" => Some(Rpc::ConfigDiff),
+            "/quorate.v1.Config/Rollback" => Some(Rpc::ConfigRollback),
+            "/quorate.v1.Config/Release" => Some(Rpc::ConfigRelease),
+            "/quorate.v1.Config/Delete" => Some(Rpc::ConfigDelete),
+            "/quorate.v1.Config/Watch" => Some(Rpc::ConfigWatch),
+            "/quorate.v1.Discovery/Register" => Some(Rpc::DiscoveryRegister),
+            "/quorate.v1.Discovery/Deregister" => Some(Rpc::DiscoveryDeregister),
+            "/quorate.v1.Discovery/UpdateCheck" => Some(Rpc::DiscoveryUpdateCheck),
+            "/quorate.v1.Discovery/List" => Some(Rpc::DiscoveryList),
+            "/quorate.v1.Discovery/Resolve" => Some(Rpc::DiscoveryResolve),
+            "/quorate.v1.Discovery/Watch" => Some(Rpc::DiscoveryWatch),
             _ => None,
         }
     }
@@ -383,6 +443,21 @@ impl Rpc {
             Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
+            Rpc::ConfigSet => "/quorate.v1.Config/Set",
+            Rpc::ConfigGet => "/quorate.v1.Config/Get",
+            Rpc::ConfigList => "/quorate.v1.Config/List",
+            Rpc::ConfigHistory => "/quorate.v1.Config/History",
+            Rpc::ConfigDiff => "/quorate.v1.Config/Diff",
+            Rpc::ConfigRollback => "/quorate.v1.Config/Rollback",
+            Rpc::ConfigRelease => "/quorate.v1.Config/Release",
+            Rpc::ConfigDelete => "/quorate.v1.Config/Delete",
+            Rpc::ConfigWatch => "/quorate.v1.Config/Watch",
+            Rpc::DiscoveryRegister => "/quorate.v1.Discovery/Register",
+            Rpc::DiscoveryDeregister => "/quorate.v1.Discovery/Deregister",
+            Rpc::DiscoveryUpdateCheck => "/quorate.v1.Discovery/UpdateCheck",
+            Rpc::DiscoveryList => "/quorate.v1.Discovery/List",
+            Rpc::DiscoveryResolve => "/quorate.v1.Discovery/Resolve",
+            Rpc::DiscoveryWatch => "/quorate.v1.Discovery/Watch",
         }
     }
 }

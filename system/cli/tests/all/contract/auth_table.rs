@@ -59,6 +59,8 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
         Rpc::RedisExecute => Takes::Rights,
+Rpc::ConfigSet | Rpc::ConfigGet | Rpc::ConfigList | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete | Rpc::ConfigWatch => Takes::Rights,
+Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
         Rpc::KvRange
         | Rpc::KvRangeStream
         | Rpc::KvPut
@@ -408,31 +410,7 @@ pub(super) const LEASE: i64 = 0x7e57;
 /// What etcd answers instead.
 fn of_etcd(rpc: Rpc, expected: Option<(Code, &'static str)>) -> Option<(Code, &'static str)> {
     match rpc {
-        // They are not etcd's.
-        Rpc::DataGet
-        | Rpc::DataPut
-        | Rpc::DataDelete
-        | Rpc::DataUpdate
-        | Rpc::DataNewOperationId
-        | Rpc::DataScan
-        | Rpc::DataBatch
-        | Rpc::DataTransact
-        | Rpc::DataWatch
-        | Rpc::RedisExecute
-        | Rpc::GuardSet
-        | Rpc::GuardRemove
-        | Rpc::GuardList
-        | Rpc::KeyspaceCreate
-        | Rpc::KeyspaceAlter
-        | Rpc::KeyspaceSync
-        | Rpc::KeyspaceDelete
-        | Rpc::KeyspaceDescribe
-        | Rpc::KeyspaceList
-        | Rpc::PlacementSet
-        | Rpc::GossipSuspicion
-        | Rpc::GossipAvoid
-        | Rpc::BackupSave
-        | Rpc::PlacementList => Some((Code::Unimplemented, "")),
+        _ if rpc.path().starts_with("/quorate.") => Some((Code::Unimplemented, "")),
         // Its own clients sit between these services and its store, and lose the code.
         Rpc::LockLock
         | Rpc::LockUnlock

@@ -26,6 +26,7 @@ use super::rights::Rights;
 use super::steps::Steps;
 use crate::access::caller::Known;
 use crate::service::Service;
+use crate::transact::not_applied;
 use crate::{audit, errors};
 use bytes::{Bytes, BytesMut};
 use draft::Draft;
@@ -33,7 +34,6 @@ use quorate_host::View;
 use quorate_resp::{Command, Protocol, Reply};
 use quorate_store::touch::{Right, Span};
 use quorate_store::{AuthError, MAX_KEY_BYTES, checksum};
-use quorate_wire::failure;
 use quorate_wire::native::v1::{RedisExecuteRequest, RedisExecuteResponse, redis_server};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -233,9 +233,4 @@ fn check_size(bytes: usize) -> Result<(), Status> {
     Err(Status::invalid_argument(format!(
         "the values or replies have {bytes} bytes or more, the limit is {MAX_BYTES}: ask for fewer keys at once"
     )))
-}
-
-/// Marks a failure that happened before the commit.
-fn not_applied(status: Status) -> Status {
-    failure::attach(&status, &failure::of_code(&status, true))
 }

@@ -1,0 +1,7 @@
+//! Discovery, Consul's API, DNS, configuration, ids, event streams, semaphores, barriers and latches, on real processes.
+
+pub mod config;
+pub mod consul;
+pub mod discovery;
+pub mod dns;
+pub mod sync;

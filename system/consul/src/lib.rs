@@ -1,0 +1,4 @@
+//! The requests and answers of Consul's HTTP API.
+
+#![forbid(unsafe_code)]
+#![deny(missing_docs)]

@@ -1,0 +1,5 @@
+//! Unique ids.
+
+/// The generator of this member.
+#[derive(Default)]
+pub struct Shared {}
