@@ -103,6 +103,7 @@ impl ClientHistory {
             | Action::Member(_)
             | Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::Ids(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// assert_eq!(refused, Err(error));
 /// assert_eq!(error.to_string(), "40 bits for the worker and 23 for the sequence leave none of 63 for the time");
 /// ```
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum IdError {
     /// The worker and the sequence leave no bit for the time.
     LayoutTooWide {

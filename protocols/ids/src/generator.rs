@@ -14,7 +14,7 @@ use std::time::Duration;
 ///
 /// assert_eq!(Mark::default(), Mark(0));
 /// ```
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Mark(pub u64);
 
 /// What a [`Generator`] does when the clock went back so far that the last id is more than the window

@@ -20,7 +20,7 @@ use std::time::Duration;
 /// ```
 ///
 /// Everybody who makes or reads ids must use the same layout, for ever.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Layout {
     unit: Duration,
     epoch: Duration,
@@ -78,6 +78,26 @@ impl Layout {
             return Err(IdError::UnitOutOfRange { unit });
         }
         Ok(Layout { unit, epoch, worker_bits, sequence_bits })
+    }
+
+    /// The unit of the time.
+    pub fn unit(&self) -> Duration {
+        self.unit
+    }
+
+    /// The time 0 of ids, since the Unix epoch.
+    pub fn epoch(&self) -> Duration {
+        self.epoch
+    }
+
+    /// The bits of the worker number.
+    pub fn worker_bits(&self) -> u32 {
+        self.worker_bits
+    }
+
+    /// The bits of the sequence.
+    pub fn sequence_bits(&self) -> u32 {
+        self.sequence_bits
     }
 
     /// The greatest worker number.

@@ -1,8 +1,8 @@
 //! Unique ids of 63 bits, made by many workers that do not talk to each other (Snowflake, Twitter, 2010).
 //!
 //! An id is a time, the number of the worker that made it, and a sequence: [`Layout`]. So ids sort by
-//! time, roughly, and no two workers make the same one. What remains is to keep one worker from making
-//! an id twice, though its clock is set back, its process is killed, and its number is given to another.
+//! time, roughly, and no two workers make the same one. The rules below keep one worker from making
+//! an id twice when its clock is set back, its process is killed, or another process gets its number.
 //!
 //! # The rules
 //!
@@ -16,6 +16,8 @@
 //! 4. *Nobody spins.* When a time has no ids left, they come from the next one, up to the window ahead of
 //!    the clock. After that, [`IdError::Wait`] says how long to wait. Ask for many ids in one call.
 //! 5. *A clock that went back further than the window* is a matter of [`Policy`].
+//!
+//! An [`Issuer`] follows all of these rules for one process. Its host only supplies the clock and the table.
 //!
 //! # For readers of ids
 //!
@@ -35,12 +37,15 @@
 #![deny(missing_docs)]
 
 mod error;
+mod format;
 mod generator;
+mod issuer;
 mod layout;
 pub mod mutants;
 mod workers;
 
 pub use error::IdError;
 pub use generator::{Generator, Ids, Mark, Policy};
+pub use issuer::{Issuer, Step};
 pub use layout::{Layout, Parts};
-pub use workers::{Lease, Workers};
+pub use workers::{Change, Grant, Lease, Workers};

@@ -15,4 +15,6 @@ quorate_base::mutants! {
         "The last id of a time has the worker number of the next worker.";
     IDS_656_OLD_OWNER_STORES_MARKS = 656, "paused owners", "unique",
         "An owner that was silent for too long goes on beside the new owner of its number.";
+    IDS_657_LATE_GRANT_RESTARTS_A_LEASE = 657, "late answers", "issued_once",
+        "A late answer makes a process begin again with a lease that it had given up.";
 }

@@ -1,4 +1,4 @@
-//! Who has which worker number.
+//! The table that leases worker numbers to processes.
 
 use crate::{IdError, Layout, Mark};
 use quorate_base::mutant;
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// assert_eq!((lease.worker, lease.begin), (0, Mark(0)));
 /// # Ok::<(), quorate_ids::IdError>(())
 /// ```
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Lease {
     /// The worker number.
     pub worker: u64,
@@ -24,6 +24,34 @@ pub struct Lease {
     pub begin: Mark,
     /// The number of this lease, which no other lease has.
     pub number: u64,
+}
+
+/// A change of [`Workers`], as an entry of a replicated log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Change {
+    /// Asks for a free worker number.
+    Lease {
+        /// The clock of the process that asks.
+        now: Duration,
+    },
+    /// Reserves more time for a worker.
+    Reserve {
+        /// The lease of the worker.
+        lease: Lease,
+        /// The new end of the reserved window.
+        mark: Mark,
+    },
+}
+
+/// The answer to a [`Change`]: the holder of the lease may make ids below the mark.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Grant {
+    /// The layout of the ids.
+    pub layout: Layout,
+    /// The lease.
+    pub lease: Lease,
+    /// The end of the reserved window.
+    pub mark: Mark,
 }
 
 /// The worker numbers of a cluster. Keep this table in a replicated log, so that there is only one.
@@ -55,17 +83,39 @@ pub struct Lease {
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Workers {
-    layout: Layout,
-    window: u64,
+    pub(crate) layout: Layout,
+    pub(crate) window: u64,
     /// The lease and the mark of each number that was ever used: the lowest ones.
-    used: BTreeMap<u64, (u64, Mark)>,
-    leases: u64,
+    pub(crate) used: BTreeMap<u64, (u64, Mark)>,
+    pub(crate) leases: u64,
 }
 
 impl Workers {
     /// A table in which all numbers are free. `window` is that of the generators.
     pub fn new(layout: Layout, window: Duration) -> Workers {
         Workers { layout, window: layout.ticks(window) + 1, used: BTreeMap::new(), leases: 0 }
+    }
+
+    /// The layout of the ids.
+    pub fn layout(&self) -> Layout {
+        self.layout
+    }
+
+    /// True once a worker number was leased.
+    pub fn is_used(&self) -> bool {
+        self.leases > 0
+    }
+
+    /// Applies a change.
+    ///
+    /// # Errors
+    /// Those of [`Workers::lease`] and [`Workers::store`].
+    pub fn apply(&mut self, change: &Change) -> Result<Grant, IdError> {
+        let lease = match *change {
+            Change::Lease { now } => self.lease(now)?,
+            Change::Reserve { lease, mark } => self.store(&lease, mark).map(|()| lease)?,
+        };
+        Ok(Grant { layout: self.layout, lease, mark: self.used[&lease.worker].1 })
     }
 
     /// Gives out a free worker number.

@@ -374,6 +374,7 @@ impl<E: Engine> Applier<E> {
             Action::AuditCheckpoint { .. } => Ok(Answer::AuditCheckpoint),
             Action::Guard(change) => self.change_guard(change),
             Action::Keyspace(change) => self.change_keyspaces(change),
+            Action::Ids(change) => self.change_ids(change),
             Action::Downgrade(change) => self.change_downgrade(change.as_ref()),
         }
     }
@@ -452,6 +453,7 @@ impl<E: Engine> Applier<E> {
             | Action::Compact { .. }
             | Action::LeaseRevoke { .. }
             | Action::LeaseCheckpoint { .. }
+            | Action::Ids(_)
             | Action::Guard(_) => (true, false),
         };
         let raised = |kind: AlarmKind| self.alarms.iter().any(|alarm| alarm.kind == kind);

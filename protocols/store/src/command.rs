@@ -69,6 +69,8 @@ pub enum Action {
     Auth(AuthChange),
     /// Changes the catalogue of keyspaces.
     Keyspace(KeyspaceChange),
+    /// Changes the layout or the worker numbers of unique ids.
+    Ids(crate::IdsChange),
     /// Begins a downgrade to an older build; `None` ends the current one.
     Downgrade(Option<Downgrade>),
     /// Reports the progress of a member's audit log. It does not change the state.
@@ -325,6 +327,8 @@ pub enum Answer {
     Downgrade,
     /// The changed keyspace, or the deleted one.
     Keyspace(Box<Keyspace>),
+    /// The lease of a worker number; `None` after a change of the layout.
+    Ids(Option<Box<quorate_ids::Grant>>),
 }
 
 /// A change of the valid tokens, in the order of the log, for members that store tokens.
@@ -443,6 +447,12 @@ pub enum StoreError {
     /// A downgrade would lead to a build that cannot read zones and weights. The member with this id has them.
     #[allow(missing_docs)]
     PlacesUsed { id: u64 },
+    /// The table of worker numbers refused a change.
+    Ids(quorate_ids::IdError),
+    /// The layout of ids cannot change, because ids were issued.
+    IdsIssued,
+    /// A downgrade would lead to a build that cannot read the table of worker numbers.
+    IdsUsed,
     /// A downgrade is under way.
     DowngradeInProcess,
     /// No downgrade is under way.

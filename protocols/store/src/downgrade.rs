@@ -50,6 +50,9 @@ impl<E: Engine> Applier<E> {
     ) -> Result<Answer, ReadError> {
         if let Some(Downgrade { level, .. }) = change {
             self.keyspaces.check_level(*level)?;
+            if *level < crate::IDS_LEVEL && crate::ids::stored(&self.engine)?.is_some() {
+                return Err(StoreError::IdsUsed.into());
+            }
         }
         if let Some(Downgrade { level, .. }) = change
             && *level < RIGHTS_LEVEL

@@ -37,8 +37,8 @@ use crate::counter::{Counter, Rebuilder};
 use crate::engine::{Engine, EngineError, EngineRead};
 use crate::hash::Checksum;
 use crate::layout::{
-    ALARM, AUTH, CONFIG, CURRENT, DOWNGRADE, GUARD, KEYSPACE, LEASE, MEMBER, META, Meta, read_u32,
-    read_u64,
+    ALARM, AUTH, CONFIG, CURRENT, DOWNGRADE, GUARD, IDS, KEYSPACE, LEASE, MEMBER, META, Meta,
+    read_u32, read_u64,
 };
 use crate::view::View;
 use crate::weight::WEIGHTS;
@@ -53,7 +53,8 @@ pub const FINGERPRINT: u32 = 2;
 pub(crate) const KEY: [u8; 2] = [META, 1];
 
 /// The spaces whose records are part of the total.
-const COUNTED: [u8; 9] = [CURRENT, LEASE, ALARM, AUTH, MEMBER, CONFIG, KEYSPACE, GUARD, DOWNGRADE];
+const COUNTED: [u8; 10] =
+    [CURRENT, LEASE, ALARM, AUTH, MEMBER, CONFIG, KEYSPACE, GUARD, DOWNGRADE, IDS];
 
 /// The number of newest fingerprints that a member keeps, the distance between the older ones that
 /// it also keeps, and the number of those.

@@ -237,6 +237,7 @@ impl<E: Engine> Applier<E> {
             | Action::Member(_)
             | Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::Ids(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

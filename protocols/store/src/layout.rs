@@ -23,6 +23,7 @@
 //! | `BUCKET` | first user key of a bucket | number of keys in it, see `counter.rs` |
 //! | `GUARD` | guarded prefix | name of its lock |
 //! | `DOWNGRADE` | nothing | layout level and version of the build to which the cluster is downgraded |
+//! | `IDS` | nothing | the layout and the worker numbers of unique ids, see `ids.rs` |
 //!
 //! A record is mod revision, sub-revision, create revision, version, lease, value.
 //!
@@ -58,11 +59,12 @@ pub(crate) const CONFIG: u8 = 0x71;
 pub(crate) const KEYSPACE: u8 = 0x72;
 pub(crate) const GUARD: u8 = 0x80;
 pub(crate) const DOWNGRADE: u8 = 0x90;
+pub(crate) const IDS: u8 = 0xa0;
 
 /// All spaces, ascending.
-pub(crate) const SPACES: [u8; 15] = [
+pub(crate) const SPACES: [u8; 16] = [
     META, CURRENT, HISTORY, LOG, LEASE, ATTACHED, SESSION, ALARM, BUCKET, AUTH, MEMBER, CONFIG,
-    KEYSPACE, GUARD, DOWNGRADE,
+    KEYSPACE, GUARD, DOWNGRADE, IDS,
 ];
 
 /// The length of a record's header, in front of the value.

@@ -73,6 +73,7 @@ mod guard;
 mod hash;
 mod history;
 mod history_segment;
+mod ids;
 mod import;
 mod key_changes;
 mod keyspace;
@@ -115,6 +116,7 @@ pub use fingerprint::{FINGERPRINT, Fingerprint, Fingerprints};
 pub use guard::{Fenced, Guard, GuardChange, GuardTable, MAX_GUARDS};
 pub use hash::{Checksum, checksum};
 pub use history_segment::{HistorySegment, NoSegmentCache, SegmentCache};
+pub use ids::{ID_WINDOW, IDS_LEVEL, IdsChange};
 pub use import::{ImportError, Importer};
 pub use keyspace::{
     Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange,

@@ -88,6 +88,7 @@ pub fn visit<'a, E>(
         | Action::Member(_)
         | Action::Auth(_)
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
     }

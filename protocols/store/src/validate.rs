@@ -140,6 +140,7 @@ pub fn check(action: &Action, max_ops: usize) -> Result<(), ValidationError> {
         | Action::Member(_)
         | Action::Auth(_)
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
         Action::Guard(GuardChange::Set { lock, .. }) if lock.is_empty() => {
@@ -249,6 +250,7 @@ pub fn cost(action: &Action) -> u64 {
         | Action::Member(_)
         | Action::Auth(_)
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => 0,
     }

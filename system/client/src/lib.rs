@@ -30,6 +30,7 @@ pub mod discovery;
 mod encoded;
 mod error;
 mod fence;
+mod ids;
 mod keep_alive;
 mod kv;
 mod line;

@@ -216,6 +216,7 @@ impl Stats {
             | Answer::Authenticate { .. }
             | Answer::AuditCheckpoint
             | Answer::Downgrade
+            | Answer::Ids(_)
             | Answer::Keyspace(_) => return 0,
         };
         counter.count();

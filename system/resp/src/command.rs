@@ -54,6 +54,8 @@ pub enum Command {
     Config(ConfigCommand),
     /// `TIME`: answers seconds and microseconds since 1970 as two strings.
     Time,
+    /// `NEXTID`, which Redis does not have: answers a unique id, or an array of so many.
+    NextId(Option<u64>),
     /// `DBSIZE`: answers the number of keys.
     DbSize,
     /// `WAIT`: waits until replicas have the connection's writes, and answers how many have them.

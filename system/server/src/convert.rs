@@ -246,6 +246,7 @@ impl TxnHeaders {
             | Answer::Auth
             | Answer::Authenticate { .. }
             | Answer::Downgrade
+            | Answer::Ids(_)
             | Answer::Keyspace(_)
             | Answer::AuditCheckpoint => unreachable!("a transaction holds no such operation"),
         };
@@ -270,6 +271,7 @@ fn changes(answer: &Answer) -> bool {
         | Answer::Auth
         | Answer::Authenticate { .. }
         | Answer::Downgrade
+        | Answer::Ids(_)
         | Answer::Keyspace(_)
         | Answer::AuditCheckpoint => false,
     }

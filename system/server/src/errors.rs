@@ -383,7 +383,10 @@ pub fn refused(error: &StoreError) -> Status {
             Status::resource_exhausted(format!("quorate: {error}: delete one first"))
         }
         StoreError::StillRemoves { .. } => Status::unavailable(format!("quorate: {error}")),
+        StoreError::Ids(error) => no_ids(error),
         StoreError::KeyspacesUsed
+        | StoreError::IdsIssued
+        | StoreError::IdsUsed
         | StoreError::KeyspaceRightsUsed
         | StoreError::Eventual(EventualError::Used { .. })
         | StoreError::KeyspacesMoved
@@ -394,6 +397,17 @@ pub fn refused(error: &StoreError) -> Status {
             "quorate: {limit} prefixes are guarded, the limit: guard a shorter prefix instead"
         )),
     }
+}
+
+fn no_ids(error: &quorate_ids::IdError) -> Status {
+    use quorate_ids::IdError;
+    let code = match error {
+        IdError::Wait { .. } | IdError::NoWorkerFree { .. } => Code::ResourceExhausted,
+        IdError::TooMany { .. } | IdError::LayoutTooWide { .. } => Code::InvalidArgument,
+        // The other errors concern the clock of this member, so another member may have ids.
+        _clock => Code::Unavailable,
+    };
+    Status::new(code, format!("quorate: {error}"))
 }
 
 /// The status for a failed read of a view.

@@ -15,7 +15,7 @@ use crate::binary::{
 use crate::command_kv::{get_delete, get_put, get_txn, put_delete, put_put, put_txn};
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_store::{
-    Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, OpId, User,
+    Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, IdsChange, OpId, User,
 };
 
 /// The format of a command without a caller.
@@ -112,6 +112,7 @@ fn size_hint(action: &Action) -> usize {
         | Action::LeaseRevoke { .. }
         | Action::Alarm { .. }
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Member(_) => 0,
         Action::Keyspace(_) => 128,
         Action::Guard(GuardChange::Set { prefix, lock }) => prefix.len() + lock.len(),
@@ -184,22 +185,34 @@ fn put_action(out: &mut BytesMut, action: &Action) {
             out.put_u8(20);
             crate::command_keyspace::put_change(out, change);
         }
+        Action::Ids(change) => put_ids(out, change),
         Action::Downgrade(None) => out.put_u8(18),
         Action::Downgrade(Some(Downgrade { level, version })) => {
             out.put_u8(19);
             put_u64(out, u64::from(*level));
             put_bytes(out, version);
         }
-        Action::Guard(GuardChange::Set { prefix, lock }) => {
+        Action::Guard(change) => put_guard(out, change),
+    }
+}
+
+fn put_guard(out: &mut BytesMut, change: &GuardChange) {
+    match change {
+        GuardChange::Set { prefix, lock } => {
             out.put_u8(16);
             put_bytes(out, prefix);
             put_bytes(out, lock);
         }
-        Action::Guard(GuardChange::Remove { prefix }) => {
+        GuardChange::Remove { prefix } => {
             out.put_u8(17);
             put_bytes(out, prefix);
         }
     }
+}
+
+fn put_ids(out: &mut BytesMut, change: &IdsChange) {
+    out.put_u8(21);
+    put_bytes(out, &change.encode());
 }
 
 fn get_action(input: &mut Bytes) -> Read<Action> {
@@ -247,6 +260,9 @@ fn get_action(input: &mut Bytes) -> Read<Action> {
             lock: get_bytes(input, "guarding lock")?,
         }),
         20 => Action::Keyspace(crate::command_keyspace::get_change(input)?),
+        21 => IdsChange::decode(&get_bytes(input, "change of ids")?)
+            .map(Action::Ids)
+            .ok_or(Malformed { what: "change of ids" })?,
         18 => Action::Downgrade(None),
         19 => {
             let level = get_u64(input, "downgrade level")?;
@@ -360,7 +376,8 @@ mod tests {
                 },
                 _ => KeyspaceChange::Delete { id: dice.next_u64() },
             }),
-            12 => Action::Downgrade(None),
+            12 if dice.chance(500_000) => Action::Downgrade(None),
+            12 => Action::Ids(IdsChange::decode(&[&[4][..], &[7; 32]].concat()).expect("a change")),
             13 => Action::Downgrade(Some(Downgrade { level: 7, version: some_bytes(dice) })),
             9 => {
                 Action::Guard(GuardChange::Set { prefix: some_bytes(dice), lock: some_bytes(dice) })

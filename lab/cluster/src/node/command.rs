@@ -51,6 +51,7 @@ pub(super) fn action(action: &Action) -> String {
         | Action::Member(_)
         | Action::Auth(_)
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => format!("{action:?}"),
     }

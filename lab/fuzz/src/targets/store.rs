@@ -135,6 +135,7 @@ fn is_admitted(action: &Action) -> bool {
         | Action::Member(_)
         | Action::Auth(_)
         | Action::Downgrade(_)
+        | Action::Ids(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => true,
     }

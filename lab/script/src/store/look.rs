@@ -72,6 +72,7 @@ fn answer(answer: &Answer) -> String {
         | Answer::LeaseCheckpoint
         | Answer::Auth
         | Answer::Downgrade
+        | Answer::Ids(_)
         | Answer::Keyspace(_)
         | Answer::AuditCheckpoint => String::new(),
         Answer::Authenticate { token, revision } => {

@@ -230,6 +230,7 @@ impl StoreModel {
             | Action::Alarm { .. }
             | Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::Ids(_)
             | Action::AuditCheckpoint { .. } => true,
             Action::Keyspace(KeyspaceChange::Adopt { .. }) => true,
             Action::Keyspace(change) => self.keyspaces.change(change),

@@ -4,8 +4,11 @@
 pub type Law = fn(u64) -> Result<(), String>;
 
 /// Every law with its name.
-pub const LAWS: [(&str, Law); 2] =
-    [("unique", crate::unique::unique), ("lease", crate::lease::lease)];
+pub const LAWS: [(&str, Law); 3] = [
+    ("unique", crate::unique::unique),
+    ("lease", crate::lease::lease),
+    ("issued_once", crate::issuers::issued_once),
+];
 
 /// The number of seeds for each law.
 pub const SEEDS: u64 = 100;

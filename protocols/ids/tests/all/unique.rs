@@ -9,17 +9,17 @@ const WORKER_BITS: u32 = 2;
 const PROCESSES: usize = 5;
 
 /// A clock that is wrong by some milliseconds.
-struct Clock {
-    ahead: u64,
+pub struct Clock {
+    pub ahead: u64,
 }
 
 impl Clock {
-    fn now(&self, time: u64) -> Duration {
+    pub fn now(&self, time: u64) -> Duration {
         Duration::from_millis(time + self.ahead)
     }
 
     /// Sets the clock forward or back: often by a little, sometimes by a minute.
-    fn jump(&mut self, dice: &mut Dice) {
+    pub fn jump(&mut self, dice: &mut Dice) {
         let most = [10, 1_000, 60_000][dice.below(3) as usize];
         self.ahead = dice.below(most);
     }
@@ -106,16 +106,15 @@ impl World {
         ids.reserved(mark);
         ids.take(now, count)
     }
+}
 
-    /// The number of ids, if no two ranges share one.
-    fn count(mut self) -> Result<u64, String> {
-        self.ids.sort_unstable();
-        if let Some(pair) = self.ids.windows(2).find(|pair| pair[1].0 <= pair[0].1) {
-            let parts = self.layout.parts(pair[1].0);
-            return Err(format!("{} was made twice: {parts:?}", pair[1].0));
-        }
-        Ok(self.ids.iter().map(|(first, last)| last - first + 1).sum())
+/// The number of ids in these inclusive ranges, if no two ranges share one.
+pub fn count_distinct(mut ids: Vec<(u64, u64)>, layout: &Layout) -> Result<u64, String> {
+    ids.sort_unstable();
+    if let Some(pair) = ids.windows(2).find(|pair| pair[1].0 <= pair[0].1) {
+        return Err(format!("{} was made twice: {:?}", pair[1].0, layout.parts(pair[1].0)));
     }
+    Ok(ids.iter().map(|(first, last)| last - first + 1).sum())
 }
 
 fn simulate(seed: u64, sequence_bits: u32, steps: u64, most: u64) -> Result<u64, String> {
@@ -125,23 +124,10 @@ fn simulate(seed: u64, sequence_bits: u32, steps: u64, most: u64) -> Result<u64,
         time += world.dice.below(8);
         world.step(time, most).map_err(|error| error.to_string())?;
     }
-    world.count()
+    count_distinct(world.ids, &world.layout)
 }
 
 pub fn unique(seed: u64) -> Result<(), String> {
     let sequence_bits = (seed % 3 * 4) as u32;
     simulate(seed, sequence_bits, 2_000, 4 << sequence_bits).map(|_| ())
-}
-
-/// `cargo test --release -p quorate-ids -- --ignored --nocapture`
-#[test]
-#[ignore = "takes minutes in a development build: `cargo xtask soak` runs it"]
-fn a_billion_ids_differ() {
-    let (mut ids, mut seed) = (0, 1_000);
-    while ids < 1_000_000_000 {
-        ids +=
-            simulate(seed, 12, 100_000, 20_000).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-        seed += 1;
-    }
-    println!("{ids} ids in {} worlds", seed - 1_000);
 }

@@ -179,6 +179,7 @@ impl LeaseChange {
             | Action::Member(_)
             | Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::Ids(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

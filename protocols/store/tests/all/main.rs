@@ -7,6 +7,7 @@ mod compaction;
 mod count;
 mod fingerprint;
 mod guard;
+mod ids;
 mod keyspace;
 mod lease;
 mod member;

@@ -29,6 +29,7 @@ mod failure;
 mod get;
 mod global;
 mod guard;
+mod id;
 mod info;
 mod json;
 mod keeper;
@@ -122,6 +123,7 @@ enum Command {
     Downgrade(downgrade::Command),
     Lock(lock::Arguments),
     Elect(elect::Arguments),
+    Id(id::Arguments),
     Latch(Box<latch::Arguments>),
     Barrier(Box<barrier::Arguments>),
     Semaphore(Box<semaphore::Arguments>),
@@ -208,6 +210,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Downgrade(command) => downgrade::run(command, global).await,
         Command::Lock(arguments) => lock::run(arguments, global, is_etcdctl).await,
         Command::Elect(arguments) => elect::run(arguments, global).await,
+        Command::Id(arguments) => id::run(arguments, global).await,
         Command::Latch(arguments) => latch::run(*arguments, global).await,
         Command::Barrier(arguments) => barrier::run(*arguments, global).await,
         Command::Semaphore(arguments) => semaphore::run(*arguments, global).await,

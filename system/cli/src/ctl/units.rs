@@ -66,6 +66,31 @@ pub fn format_duration(duration: Duration) -> String {
     }
 }
 
+/// Parses a date such as `2026-01-01`, and returns its midnight in UTC as the time since 1970.
+///
+/// # Errors
+/// One line that describes the mistake.
+pub fn parse_date(text: &str) -> Result<Duration, String> {
+    let parse = || {
+        let [year, month, day] = text.split('-').collect::<Vec<_>>()[..] else { return None };
+        let month = month.parse::<u8>().ok()?.try_into().ok()?;
+        let date = time::Date::from_calendar_date(year.parse().ok()?, month, day.parse().ok()?);
+        u64::try_from(date.ok()?.midnight().assume_utc().unix_timestamp()).ok()
+    };
+    let why = || format!("{text:?} is no date since 1970; write for example 2026-01-01");
+    parse().map(Duration::from_secs).ok_or_else(why)
+}
+
+/// Formats the time since 1970 as in RFC 3339, with milliseconds: `2022-06-28T16:07:40.105Z`.
+pub fn format_time(since_1970: Duration) -> String {
+    let nanos = since_1970.as_nanos() as i128;
+    let Ok(time) = time::OffsetDateTime::from_unix_timestamp_nanos(nanos) else {
+        return "after the year 9999".to_owned();
+    };
+    let (hour, minute, second, millis) = time.to_hms_milli();
+    format!("{}T{hour:02}:{minute:02}:{second:02}.{millis:03}Z", time.date())
+}
+
 /// Formats a size in decimal units, with one decimal below ten: `20 kB`, `2.1 GB`.
 pub fn format_size(bytes: u64) -> String {
     const UNITS: [&str; 7] = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];

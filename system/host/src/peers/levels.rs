@@ -15,7 +15,7 @@
 
 use quorate_base::NodeId;
 use quorate_storage::files;
-use quorate_store::{Action, Caller, RIGHTS_LEVEL};
+use quorate_store::{Action, Caller, IDS_LEVEL, RIGHTS_LEVEL};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -25,7 +25,8 @@ use std::sync::Mutex;
 /// 1: keys, transactions, leases, compactions, alarms. 2: callers, members, users and roles,
 /// checkpoints of audit logs. 3: downgrades. 4: keyspaces. 5: rights on keyspaces, zones and
 /// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
-pub const LEVEL: u32 = 7;
+/// 8: unique ids.
+pub const LEVEL: u32 = 8;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
 pub const COMPARES_KEYSPACES: u32 = 5;
@@ -63,6 +64,7 @@ pub fn needed(caller: &Caller, action: &Action) -> u32 {
             2
         }
         Action::Downgrade(_) => 3,
+        Action::Ids(_) => IDS_LEVEL,
         Action::Keyspace(change) => change.level(),
     };
     let by_caller = if *caller == Caller::default() { OLDEST } else { 2 };

@@ -18,6 +18,9 @@ pub(super) const COMMANDS: &[Spec] = rows! { "server"
     "time" 1 "loading stale fast" "fast" "nondeterministic_output" [] "2.6.0"
         "Returns the time of the server."
         => |_| Ok(C::Time);
+    "nextid" -1 "fast" "fast" "nondeterministic_output" [] "7.0.0"
+        "Returns a unique id, or so many of them. Only Quorate has this command."
+        => next_id;
     "dbsize" 1 "readonly fast" "keyspace read fast" "request_policy:all_shards response_policy:agg_sum" [] "1.0.0"
         "Returns the number of keys."
         => |_| Ok(C::DbSize);
@@ -91,4 +94,12 @@ fn command_list(a: Arguments) -> Parsed {
         return Err(syntax());
     };
     Ok(C::Describe(Query::List(Some(filter))))
+}
+
+fn next_id(arguments: Arguments) -> Parsed {
+    match arguments.count() {
+        1 => Ok(C::NextId(None)),
+        2 => Ok(C::NextId(Some(arguments.within(1, 0, i64::MAX)?.unsigned_abs()))),
+        _ => Err(arguments.wrong_count()),
+    }
 }

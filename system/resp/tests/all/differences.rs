@@ -153,7 +153,8 @@ fn is_later(text: &str) -> bool {
 /// Every command that redis-server knows too.
 fn shared_specs() -> Vec<&'static Spec> {
     let all = table::commands().flat_map(|spec| std::iter::once(spec).chain(spec.subcommands()));
-    all.filter(|spec| !["client|setinfo", "client|no-touch"].contains(&spec.name())).collect()
+    all.filter(|spec| !["client|setinfo", "client|no-touch", "nextid"].contains(&spec.name()))
+        .collect()
 }
 
 /// Collects differences, one for each command and pair of texts.

@@ -80,6 +80,8 @@ pub fn needs(rpc: Rpc) -> Needs {
         // Users see the keyspaces in which they have a permission.
         Rpc::KeyspaceDescribe => Needs::User,
         Rpc::KeyspaceList => Needs::User,
+        Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
+        Rpc::IdsSetLayout => Needs::Root,
         Rpc::PlacementSet => Needs::Root,
         Rpc::PlacementList => Needs::User,
         Rpc::ClusterMemberAdd => Needs::Root,

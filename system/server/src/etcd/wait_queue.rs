@@ -187,6 +187,7 @@ pub async fn run(service: &Service, caller: &Caller, txn: Txn) -> Result<TxnOutc
                 | Answer::Auth
                 | Answer::Authenticate { .. }
                 | Answer::Downgrade
+                | Answer::Ids(_)
                 | Answer::Keyspace(_)
                 | Answer::AuditCheckpoint => None,
             });

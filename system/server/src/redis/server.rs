@@ -2,6 +2,7 @@
 
 use super::clients::Client;
 use super::{MAX_ARGUMENT, Redis};
+use crate::service::Service;
 use bytes::Bytes;
 use quorate_resp::{ClusterCommand, ConfigCommand, Protocol, Reply, glob, slot};
 use std::fmt::Write;
@@ -211,4 +212,21 @@ pub fn hello(client: &Client, protocol: Protocol, reply: &mut Reply<'_>) {
     }
     reply.bulk("modules");
     reply.array(0);
+}
+
+/// Answers `NEXTID`. The ids are strings, because clients in JavaScript round integers of more than 53 bits.
+pub async fn next_ids(service: &Service, count: Option<u64>, reply: &mut Reply<'_>) {
+    match service.next_ids(count.unwrap_or(1)).await {
+        Ok(ids) => {
+            if let Some(count) = count {
+                reply.array(count as usize);
+            }
+            ids.for_each(|id| reply.bulk(id.to_string()));
+        }
+        Err(why) => {
+            let is_temporary = quorate_wire::failure::of_code(&why, true).retry;
+            let word = if is_temporary { "TRYAGAIN" } else { "ERR" };
+            reply.error(format!("{word} {}", why.message().trim_start_matches("quorate: ")));
+        }
+    }
 }

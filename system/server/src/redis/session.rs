@@ -343,6 +343,7 @@ impl Session {
                 reply.bulk(now.as_secs().to_string());
                 reply.bulk(now.subsec_micros().to_string());
             }
+            Command::NextId(count) => server::next_ids(self.service(), count, &mut reply).await,
             Command::Wait { .. } => match self.open() {
                 // Replicas beyond the write quorum may have the writes, too. Nobody asks them.
                 Ok(database) => reply.integer(database.write_quorum() as i64 - 1),

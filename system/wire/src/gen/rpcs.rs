@@ -143,6 +143,12 @@ pub enum Rpc {
     GossipSuspicion,
     /// `/quorate.v1.Gossip/Avoid`
     GossipAvoid,
+    /// `/quorate.v1.Ids/Next`
+    IdsNext,
+    /// `/quorate.v1.Ids/GetLayout`
+    IdsGetLayout,
+    /// `/quorate.v1.Ids/SetLayout`
+    IdsSetLayout,
     /// `/quorate.v1.Backup/Save`
     BackupSave,
     /// `/quorate.v1.Redis/Execute`
@@ -181,7 +187,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 88] = [
+    pub const ALL: [Rpc; 91] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -253,6 +259,9 @@ impl Rpc {
         Rpc::PlacementList,
         Rpc::GossipSuspicion,
         Rpc::GossipAvoid,
+        Rpc::IdsNext,
+        Rpc::IdsGetLayout,
+        Rpc::IdsSetLayout,
         Rpc::BackupSave,
         Rpc::RedisExecute,
         Rpc::ConfigSet,
@@ -346,6 +355,9 @@ impl Rpc {
             "/quorate.v1.Placement/List" => Some(Rpc::PlacementList),
             "/quorate.v1.Gossip/Suspicion" => Some(Rpc::GossipSuspicion),
             "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
+            "/quorate.v1.Ids/Next" => Some(Rpc::IdsNext),
+            "/quorate.v1.Ids/GetLayout" => Some(Rpc::IdsGetLayout),
+            "/quorate.v1.Ids/SetLayout" => Some(Rpc::IdsSetLayout),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             "/quorate.v1.Config/Set" => Some(Rpc::ConfigSet),
@@ -441,6 +453,9 @@ impl Rpc {
             Rpc::PlacementList => "/quorate.v1.Placement/List",
             Rpc::GossipSuspicion => "/quorate.v1.Gossip/Suspicion",
             Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
+            Rpc::IdsNext => "/quorate.v1.Ids/Next",
+            Rpc::IdsGetLayout => "/quorate.v1.Ids/GetLayout",
+            Rpc::IdsSetLayout => "/quorate.v1.Ids/SetLayout",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
             Rpc::ConfigSet => "/quorate.v1.Config/Set",

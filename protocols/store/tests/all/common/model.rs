@@ -125,6 +125,7 @@ impl Model {
             Action::Member(_) => unreachable!("members have tests of their own"),
             Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::Ids(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {
                 panic!("users and roles have a model of their own: auth.rs")

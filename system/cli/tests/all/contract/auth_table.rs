@@ -16,10 +16,11 @@ use quorate_client::native::placement_client::PlacementClient;
 use quorate_client::native::{
     BackupSaveRequest, DataBatchRequest, DataDeleteRequest, DataGetRequest, DataPutRequest,
     DataScanRequest, DataTransactRequest, DataUpdateRequest, DataWatchRequest, GossipAvoidRequest,
-    GossipSuspicionRequest, GuardListRequest, GuardRemoveRequest, GuardSetRequest, Keys,
-    KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest,
-    KeyspaceListRequest, KeyspaceSyncRequest, Operation, PlacementListRequest, PlacementSetRequest,
-    data_update_request, operation_result,
+    GossipSuspicionRequest, GuardListRequest, GuardRemoveRequest, GuardSetRequest,
+    IdsGetLayoutRequest, IdsNextRequest, IdsSetLayoutRequest, Keys, KeyspaceAlterRequest,
+    KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest, KeyspaceListRequest,
+    KeyspaceSyncRequest, Operation, PlacementListRequest, PlacementSetRequest, data_update_request,
+    ids_client, operation_result,
 };
 use tokio::time::timeout;
 use tonic::{Request, Status, Streaming};
@@ -58,7 +59,8 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         | Rpc::MaintenanceStatus => Takes::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
-        Rpc::RedisExecute => Takes::Rights,
+        Rpc::IdsNext | Rpc::IdsGetLayout => Takes::User,
+        Rpc::IdsSetLayout | Rpc::RedisExecute => Takes::Rights,
 Rpc::ConfigSet | Rpc::ConfigGet | Rpc::ConfigList | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete | Rpc::ConfigWatch => Takes::Rights,
 Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
         Rpc::KvRange
@@ -325,6 +327,7 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
     let mut keyspace = KeyspaceClient::new(client.channel());
     let mut gossip = GossipClient::new(client.channel());
     let mut backup = BackupClient::new(client.channel());
+    let mut ids = ids_client::IdsClient::new(client.channel());
     match rpc {
         Rpc::KeyspaceCreate => {
             let request = KeyspaceCreateRequest { name: "t".to_owned(), ..Default::default() };
@@ -349,6 +352,9 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::KeyspaceList => keyspace.list(KeyspaceListRequest {}).await.map(drop),
         Rpc::GossipSuspicion => gossip.suspicion(GossipSuspicionRequest {}).await.map(drop),
         Rpc::GossipAvoid => gossip.avoid(GossipAvoidRequest {}).await.map(drop),
+        Rpc::IdsNext => ids.next(IdsNextRequest::default()).await.map(drop),
+        Rpc::IdsGetLayout => ids.get_layout(IdsGetLayoutRequest {}).await.map(drop),
+        Rpc::IdsSetLayout => ids.set_layout(IdsSetLayoutRequest::default()).await.map(drop),
         Rpc::BackupSave => first(backup.save(BackupSaveRequest { keyspace: 99 }).await).await,
         other => data(client, other).await,
     }
