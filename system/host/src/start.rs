@@ -1,7 +1,7 @@
 //! Starts a member: opens its data directory, log and state, and starts its threads.
 
 use crate::apply::{self, ApplyQueue, Services};
-use crate::bulk::{BulkQueue, BulkThread};
+use crate::bulk::BulkThread;
 use crate::catalogue::CatalogueThread;
 use crate::clock::Clock;
 use crate::core::{Core, LinkContext, Shared};
@@ -10,12 +10,11 @@ use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
 use crate::identify::{Contents, Identified, identify};
 use crate::inbox::Inbox;
-use crate::log_writer::{self, LogQueue};
+use crate::log_writer;
 use crate::options::{find_member, group_config, node_config};
 use crate::peer_set::PeerSet;
 use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
 use crate::slow::SlowLog;
-use crate::stats::Stats;
 use crate::{Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, replicas};
 use quorate_base::Dice;
 use quorate_node::catalogue::votes_after;
@@ -234,7 +233,7 @@ fn lost_label(directory: &Path) -> String {
     )
 }
 
-/// Starts the threads of an opened member.
+/// Builds the shared state of an opened member, and starts its threads.
 fn run<D: Disk>(
     options: HostOptions,
     opened: Opened<D>,
@@ -246,90 +245,89 @@ fn run<D: Disk>(
         opened;
     let directory = Arc::new(directory);
     let mut dice = Dice::new(random_incarnation().map_err(|error| error.to_string())?);
-    let (fatal, stats, inbox) = (Fatal::new(), Arc::<Stats>::default(), Arc::<Inbox>::default());
-    let (log_queue, bulk_queue) = (Arc::new(LogQueue::default()), Arc::new(BulkQueue::default()));
-    let apply_queues = [Arc::new(ApplyQueue::default()), Arc::new(ApplyQueue::default())];
     let services = Arc::new(Services {
         gossip: SharedGossip::new(identity.id, dice.fork(3)),
-        stats: stats.clone(),
+        stats: Arc::default(),
         catalogue: Arc::default(),
         replicas: Arc::default(),
         tokens: Arc::default(),
         checkpoints: Arc::default(),
         slow: SlowLog::new(options.slow_apply),
         sweep_budget: options.sweep_budget,
-        fatal: fatal.clone(),
+        fatal: Fatal::new(),
     });
-    let (groups, restored) = share(opened, &mut dice, &apply_queues, &inbox, &services)?;
+    let (inbox, apply) = (Arc::default(), [Arc::default(), Arc::default()]);
+    let (groups, restored) = share(opened, &mut dice, &apply, &inbox, &services)?;
     services.replicas.open_all(journals, &directory, &resources)?;
     let catalogue = groups.get(GroupId(0)).expect("every member has it");
     groups.all().iter().for_each(|group| group.quarantine.follow(catalogue.quarantine.is_wrong()));
-    let responder = Responder::new(groups.clone());
-    let config = node_config(&options, identity.id);
-
-    let mut threads: Vec<(&'static str, JoinHandle<()>)> = Vec::new();
-    let core = CorePlan {
-        config: config.clone(),
-        groups: restored,
-        dice: dice.fork(1),
-        members: options.members.clone(),
-        routes: options.peer_routes.clone(),
-        identity: identity.clone(),
-        known: known.clone(),
-        listeners,
-        flag_peers,
-        responder: responder.clone(),
-        services: services.clone(),
-        shared: Shared {
-            clock: Clock::start(),
-            inbox: inbox.clone(),
-            log: log_queue.clone(),
-            bulk: bulk_queue.clone(),
-            catalogue: catalogue.clone(),
-            groups: groups.clone(),
-            signal: services.catalogue.clone(),
-            replicas: services.replicas.clone(),
-            stats,
-            fatal: fatal.clone(),
-        },
-    };
-    threads.push(("core", start_core(core)?));
-    let bulk = BulkThread { reader: log.reader(), fatal };
-    let stopping = Stopping {
-        log: log_queue,
-        apply: apply_queues,
-        bulk: bulk_queue,
-        threads: Mutex::new(threads),
-    };
-    start_workers(&stopping, bulk, log, &directory, &inbox, &services)?;
-
+    let (bulk, threads) = Default::default();
     let member = Arc::new(Member {
         cluster_id: identity.cluster,
         id: identity.id,
+        config: node_config(&options, identity.id),
         identity,
         members: options.members,
         known,
         routes: options.peer_routes,
-        responder,
+        responder: Responder::new(groups.clone()),
         inbox,
         catalogue: catalogue.clone(),
         groups,
         services,
-        config,
         dice: Mutex::new(dice),
         resources,
         data_dir: options.data_dir,
         patience: options.patience,
-        stopping,
+        stopping: Stopping { log: Arc::default(), apply, bulk, threads },
     });
+
+    let started = |name, thread| {
+        member.stopping.threads.lock().expect("nobody else has it").push((name, thread));
+    };
+    started("core", start_core(core_plan(&member, restored, listeners, flag_peers))?);
+    let bulk = BulkThread { reader: log.reader(), fatal: member.services.fatal.clone() };
+    start_workers(&member.stopping, bulk, log, &directory, &member.inbox, &member.services)?;
     let follower = CatalogueThread::new(member.clone(), directory);
-    let follower = spawn("catalogue", move || follower.run())?;
+    started("catalogue", spawn("catalogue", move || follower.run())?);
     let replicas = replicas::Thread::new(member.clone(), Clock::start());
-    let replicas = spawn("replicas", move || replicas.run())?;
-    let mut threads = member.stopping.threads.lock().expect("nobody else has it");
-    threads.extend([("catalogue", follower), ("replicas", replicas)]);
-    drop(threads);
+    started("replicas", spawn("replicas", move || replicas.run())?);
     Ok(Host { member, group: catalogue })
+}
+
+/// The part of a member's state that its core thread needs.
+fn core_plan(
+    member: &Member,
+    groups: Vec<(GroupId, Restored)>,
+    listeners: Vec<TcpListener>,
+    flag_peers: Vec<Peer>,
+) -> CorePlan {
+    let Member { services, stopping, .. } = member;
+    CorePlan {
+        config: member.config.clone(),
+        groups,
+        dice: member.dice.lock().expect("no holder of this lock panics").fork(1),
+        members: member.members.clone(),
+        routes: member.routes.clone(),
+        identity: member.identity.clone(),
+        known: member.known.clone(),
+        listeners,
+        flag_peers,
+        responder: member.responder.clone(),
+        services: services.clone(),
+        shared: Shared {
+            clock: Clock::start(),
+            inbox: member.inbox.clone(),
+            log: stopping.log.clone(),
+            bulk: stopping.bulk.clone(),
+            catalogue: member.catalogue.clone(),
+            groups: member.groups.clone(),
+            signal: services.catalogue.clone(),
+            replicas: services.replicas.clone(),
+            stats: services.stats.clone(),
+            fatal: services.fatal.clone(),
+        },
+    }
 }
 
 /// Gives the states of all groups to the apply threads. Returns the groups, and what their consensus has restored.
