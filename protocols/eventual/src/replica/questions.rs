@@ -30,6 +30,7 @@ impl<E: Engine> Replica<E> {
         {
             return self.tell(id, refusal);
         }
+        let may_add_key = limits.keys > 0 && ask.operation().is_some_and(may_grow);
         match ask {
             Ask::Read { answers } => {
                 let place = Place::in_layout(&self.layout, &key);
@@ -42,6 +43,7 @@ impl<E: Engine> Replica<E> {
                 self.step_plain(Input::Request(update), now, out);
             }
             Ask::Serial(operation) => {
+                self.sweep.uncounted_serial_keys += u64::from(may_add_key && !self.is_serial(&key));
                 self.step_serial(
                     Input::Request(SerialRequest::Ask { id, key, operation }),
                     now,
@@ -124,8 +126,9 @@ impl<E: Engine> Replica<E> {
         if is_reached(usage.bytes, limits.bytes) {
             return Some(Told::Full(Limit::Bytes(limits.bytes)));
         }
+        let keys = usage.keys + self.sweep.uncounted_serial_keys;
         let is_full =
-            is_reached(usage.keys, limits.keys) && !self.is_plain(key, now) && !self.is_serial(key);
+            is_reached(keys, limits.keys) && !self.is_plain(key, now) && !self.is_serial(key);
         is_full.then_some(Told::Full(Limit::Keys(limits.keys)))
     }
 

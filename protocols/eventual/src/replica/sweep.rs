@@ -48,6 +48,8 @@ pub(super) struct Sweep {
     serial: Pass,
     /// The serial keys that the last complete pass has counted.
     pub serial_usage: Usage,
+    /// The serial keys that requests at this replica may have added since that pass.
+    pub uncounted_serial_keys: u64,
     /// The serial keys that the running pass has counted.
     counted: Usage,
     /// Registers that were only read have no time of their own. These maps have the time of the first visit, for the last pass and for the running one.
@@ -161,6 +163,7 @@ impl<E: Engine> Replica<E> {
         sweep.serial.next = registers.next().map(|(key, _)| key);
         if sweep.serial.next.is_none() {
             sweep.serial_usage = std::mem::take(&mut sweep.counted);
+            sweep.uncounted_serial_keys = 0;
             sweep.only_read[0] = std::mem::take(&mut sweep.only_read[1]);
             self.share = self.owned_partitions();
         }
