@@ -246,6 +246,9 @@ pub fn databases(list: &str) -> Result<Vec<(u32, String)>, String> {
         let Some((number, (_, name))) = number.zip(database) else {
             return Err(format!("{entry:?} is no database; {}", expectation(Kind::Databases)));
         };
+        if name.strip_suffix(":serial").unwrap_or(name).contains(':') {
+            return Err(format!("{name:?} is no keyspace; only :serial may follow a name"));
+        }
         if databases.iter().any(|(known, _)| *known == number) {
             return Err(format!("database {number} occurs twice; each has one keyspace"));
         }
@@ -306,6 +309,7 @@ mod tests {
         assert_eq!(check(Kind::Urls, ""), Ok(()));
         assert_eq!(check(Kind::ListenRedis, "redis://127.0.0.1:1,rediss://[::]:2"), Ok(()));
         assert!(check(Kind::ListenRedis, "redis://a.example:1").is_err());
+        assert!(check(Kind::Databases, "0=a:serial").is_ok() && databases("0=a:seriel").is_err());
         assert!(check(Kind::Listen, "redis://127.0.0.1:1").is_err());
         assert!(check(Kind::Listen, "http://a.example:1").unwrap_err().contains("IP address"));
         assert_eq!(check(Kind::Listen, "http://localhost:1,http://[::]:2"), Ok(()));

@@ -1,6 +1,6 @@
 //! Prints how long it takes to read pipelined requests, beside copying their bytes.
 //!
-//! `cargo run --profile dist -p quorate-resp --example speed`
+//! `cargo run --profile dist -p quorate-resp --example resp_speed`
 
 use std::hint::black_box;
 use std::time::Instant;

@@ -165,6 +165,8 @@ pub struct Edge {
     pub handshake_timeout: Duration,
     /// Most bytes of large responses in memory at once.
     pub max_answer_bytes: u64,
+    /// How long a member without a majority goes on to judge requests by the users that it knows; zero for no limit.
+    pub users_max_age: Duration,
 }
 
 impl Config {

@@ -323,7 +323,7 @@ pub fn eventual_keyspace(name: &str) -> Status {
 pub fn users_outdated(limit: std::time::Duration) -> Status {
     Status::unavailable(format!(
         "quorate: this member has not reached a majority of the members for {limit:?}, so it may not know the newest users \
-         and roles: use another member"
+         and roles: use another member, or raise --users-max-age"
     ))
 }
 

@@ -49,6 +49,7 @@ mod transact;
 
 pub use access::identity::PeerIdentity;
 pub use access::token::{JwtError, JwtKeys, TokenKind, TokenOptions};
+pub use access::users::MIN_USERS_MAX_AGE;
 pub use config::{Config, Edge, ListenTls, MemberConfig, PeerTls, SelfSigned};
 pub use front::gateway::transcode;
 pub use member::corruption::CorruptionChecks;

@@ -234,6 +234,7 @@ fn limits(config: &Config) -> Limits {
         watch_buffer_bytes: config.watch_buffer_bytes,
         progress_interval: config.watch_progress_notify_interval.max(MIN_PROGRESS_INTERVAL),
         leaderless_patience: 3 * config.election_timeout,
+        users_max_age: config.edge.users_max_age,
         min_lease_ttl: half_more.as_secs_f64().ceil() as i64,
         max_answer_bytes: config.edge.max_answer_bytes,
         answer_patience: ANSWER_PATIENCE,

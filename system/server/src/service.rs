@@ -39,6 +39,8 @@ pub struct Limits {
     pub progress_interval: std::time::Duration,
     /// Streams that require a leader end when there was none for this time.
     pub leaderless_patience: std::time::Duration,
+    /// How old the users and roles may be that judge requests to other keyspaces; zero for no limit.
+    pub users_max_age: std::time::Duration,
     /// The shortest time to live of a lease, in seconds.
     pub min_lease_ttl: i64,
     /// Most bytes of large responses in memory at once.

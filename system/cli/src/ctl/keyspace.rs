@@ -357,9 +357,11 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
         output.line(format!("conflicts {}", conflicts(keyspace).unwrap_or_default()));
     } else {
         output.line(format!("leases    {}", limit(settings.max_leases)));
-        output.line(format!("watchers  {} at each member", limit(settings.max_watchers)));
+        let scope = if settings.max_watchers > 0 { " at each member" } else { "" };
+        output.line(format!("watchers  {}{scope}", limit(settings.max_watchers)));
     }
-    output.line(format!("requests  {} a second at each member", limit(settings.max_requests)));
+    let rate = if settings.max_requests > 0 { " a second at each member" } else { "" };
+    output.line(format!("requests  {}{rate}", limit(settings.max_requests)));
     output.line(format!("kept by   {}", keepers(keyspace)));
     for replica in &keyspace.replicas {
         output.line(format!("          {}: {}", name(replica), replica.why));

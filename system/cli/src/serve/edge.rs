@@ -33,7 +33,18 @@ pub fn edge(settings: &Settings) -> Result<Edge, FlagError> {
         max_half_open: settings.size("max-half-open-connections"),
         handshake_timeout: settings.time("handshake-timeout"),
         max_answer_bytes: settings.count("max-answer-bytes"),
+        users_max_age: users_max_age(settings)?,
     })
+}
+
+fn users_max_age(settings: &Settings) -> Result<std::time::Duration, FlagError> {
+    let (age, least) = (settings.time("users-max-age"), quorate_server::MIN_USERS_MAX_AGE);
+    if age.is_zero() || age >= least {
+        return Ok(age);
+    }
+    Err(FlagError(format!(
+        "--users-max-age is {age:?}: choose at least {least:?}, or 0 for no limit"
+    )))
 }
 
 fn words(settings: &Settings, name: &str) -> Vec<String> {

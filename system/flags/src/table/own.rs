@@ -84,6 +84,12 @@ pub const FLAGS: &[Flag] = &[
         Count(1 << 20, 1 << 40),
         "Bytes of answers above 256 KiB that may be in memory at once; further ones wait.",
     ),
+    works(
+        "users-max-age",
+        "10s",
+        Duration,
+        "Time for which a member without a majority serves keyspaces by the users and roles that it knows; 0 is no limit.",
+    ),
     works("max-watchers", "1000000", Count(1, 1 << 32), "Most watchers of this member."),
     works(
         "max-watchers-per-stream",

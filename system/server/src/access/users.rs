@@ -5,13 +5,14 @@
 //! the newest users that it knows, reads after the state was read and writes before they are proposed.
 //!
 //! A member can be cut off from the majority of group 0 and still serve another keyspace. So it asks that majority every
-//! few seconds whether its users are the newest ([`keep_confirmed`]). After [`MAX_AGE`] without an answer it serves no other
-//! keyspace. Thus a right that was taken away ends everywhere within that time. A member that knows no
-//! user at all needs no such answer: clusters without users keep their other keyspaces when group 0 has no majority.
+//! few seconds whether its users are the newest ([`keep_confirmed`]). After `--users-max-age` without an answer, the member
+//! serves no other keyspace. Thus a right that was taken away ends everywhere within that time. A member that knows no
+//! user needs no such answer: clusters without users keep their other keyspaces when group 0 has no majority.
 
 use crate::access::token::TokenKind;
 use crate::errors;
 use crate::service::Service;
+use crate::transact::not_applied;
 use quorate_host::{GroupId, View};
 use quorate_store::touch::{self, Touch};
 use quorate_store::{Action, Auth, Caller};
@@ -20,8 +21,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tonic::Status;
 
-/// How old the users and roles may be by which a member judges requests to other keyspaces than the default one.
-pub const MAX_AGE: Duration = Duration::from_secs(10);
+/// The smallest limit on the age of the users and roles that judge requests to other keyspaces than the default one.
+pub const MIN_USERS_MAX_AGE: Duration = Duration::from_secs(5);
+
+/// How long a request waits for a confirmation after earlier ones have stopped. Clients then have time for another member.
+const PATIENCE: Duration = Duration::from_secs(2);
 
 /// How often a member asks whether its users and roles are the newest.
 const CONFIRM_EVERY: Duration = Duration::from_secs(2);
@@ -45,9 +49,10 @@ impl Confirmed {
         self.at.fetch_max(after + 1, Ordering::Relaxed);
     }
 
-    fn is_recent(&self) -> bool {
-        let after = self.at.load(Ordering::Relaxed);
-        after > 0 && self.origin.elapsed() < Duration::from_millis(after - 1) + MAX_AGE
+    /// The time since the last confirmation; `None` before the first one.
+    fn age(&self) -> Option<Duration> {
+        let after = self.at.load(Ordering::Relaxed).checked_sub(1)?;
+        Some(self.origin.elapsed().saturating_sub(Duration::from_millis(after)))
     }
 }
 
@@ -63,17 +68,18 @@ impl Service {
     /// Like [`Service::users`], for a check.
     ///
     /// # Errors
-    /// When they may be older than [`MAX_AGE`].
+    /// When the users and roles may be older than `--users-max-age`.
     pub fn confirmed_users(&self, view: &View) -> Result<Arc<Auth>, Status> {
         let users = self.users(view);
         let is_usable = self.host.group() == GroupId(0) || self.is_confirmed(&users);
-        if is_usable { Ok(users) } else { Err(errors::users_outdated(MAX_AGE)) }
+        if is_usable { Ok(users) } else { Err(errors::users_outdated(self.limits.users_max_age)) }
     }
 
-    /// Whether these users and roles are new enough for other keyspaces. A cluster that never had users needs no
+    /// Whether these users and roles are new enough for other keyspaces. A cluster without users needs no
     /// confirmation.
     fn is_confirmed(&self, users: &Auth) -> bool {
-        *users == Auth::default() || self.confirmed.is_recent()
+        let most = self.limits.users_max_age;
+        most.is_zero() || is_unused(users) || self.confirmed.age().is_some_and(|age| age < most)
     }
 
     /// Makes sure that this member's users and roles are new enough for other keyspaces than the default one. Call it before a
@@ -85,7 +91,14 @@ impl Service {
         if self.is_confirmed(self.host.catalogue().auth()) {
             return Ok(());
         }
-        self.ask_for_users().await.map_err(|_| errors::users_outdated(MAX_AGE))
+        // A member that has just started may have to wait for an election.
+        let patience = self.confirmed.age().map_or(Duration::MAX, |_| PATIENCE);
+        match tokio::time::timeout(patience, self.ask_for_users()).await {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(_)) | Err(_) => {
+                Err(not_applied(errors::users_outdated(self.limits.users_max_age)))
+            }
+        }
     }
 
     async fn ask_for_users(&self) -> Result<(), Status> {
@@ -123,6 +136,10 @@ impl Service {
     }
 }
 
+fn is_unused(users: &Auth) -> bool {
+    !users.enabled() && users.users().next().is_none()
+}
+
 fn needs_keys_of_a_lease(action: &Action) -> bool {
     let found = touch::visit(action, &mut |touch| match touch {
         Touch::LeaseKeys { .. } => Err(()),
@@ -140,7 +157,7 @@ pub async fn keep_confirmed(service: &Service) {
     loop {
         ticks.tick().await;
         let catalogue = service.view();
-        if **catalogue.auth() == Auth::default() {
+        if is_unused(catalogue.auth()) {
             service.confirmed.note(Instant::now());
         } else if catalogue.keyspaces().all().next().is_some() {
             // After a failure the next round asks again.
@@ -154,15 +171,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_are_confirmed_for_a_while() {
-        let ago = |past| Instant::now().checked_sub(past).expect("the machine runs longer");
-        let confirmed = Confirmed { origin: ago(2 * MAX_AGE), ..Confirmed::default() };
-        assert!(!confirmed.is_recent(), "never asked");
-        confirmed.note(ago(MAX_AGE));
-        assert!(!confirmed.is_recent());
-        confirmed.note(ago(MAX_AGE / 2));
-        assert!(confirmed.is_recent());
-        confirmed.note(ago(MAX_AGE));
-        assert!(confirmed.is_recent(), "an older answer that came late changes nothing");
+    fn the_age_of_the_users_is_that_of_the_newest_confirmation() {
+        let ago = |past| Instant::now().checked_sub(Duration::from_secs(past)).expect("uptime");
+        let confirmed = Confirmed { origin: ago(60), ..Confirmed::default() };
+        let is_older = |seconds| confirmed.age() >= Some(Duration::from_secs(seconds));
+        assert_eq!(confirmed.age(), None, "never asked");
+        confirmed.note(ago(40));
+        assert!(is_older(40));
+        confirmed.note(ago(5));
+        assert!(is_older(5) && !is_older(40));
+        confirmed.note(ago(40));
+        assert!(!is_older(40), "an older answer that came late changes nothing");
     }
 }

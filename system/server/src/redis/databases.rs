@@ -120,7 +120,7 @@ impl Databases {
             return Err(match self.is_created {
                 true => {
                     format!(
-                        "LOADING keyspace {name:?} is created once a majority of the members answers"
+                        "LOADING keyspace {name:?} is created once a majority of the members answers; if you have deleted it: quorate keyspace create {name} --kind eventual"
                     )
                 }
                 false => format!(

@@ -112,7 +112,7 @@ impl Session {
     pub async fn refresh(&mut self) {
         let service = &self.redis.service;
         self.unsure =
-            service.confirm_users().await.err().map(|why| format!("ERR {}", why.message()));
+            service.confirm_users().await.err().map(|why| format!("TRYAGAIN {}", why.message()));
         let catalogue = service.host.catalogue();
         if !Arc::ptr_eq(&self.keyspaces, catalogue.keyspaces()) {
             (self.open, self.keyspaces) = (None, catalogue.keyspaces().clone());

@@ -67,7 +67,7 @@ bytes     0 (no limit)
 write     on 1 of 1 replicas before it is acknowledged
 read      compares 1 of 1 replicas
 conflicts last-writer
-requests  no limit a second at each member
+requests  no limit
 kept by   n1
           n1: 256 of 256 partitions
 ";

@@ -255,7 +255,7 @@ async fn what_a_kind_does_not_offer_is_refused_with_the_way_out() {
     let linearizable = Level::Linearizable.into();
     let chosen = DataGetRequest { level: linearizable, read_replicas: 1, ..get.clone() };
     let result = data.batch(vec![chosen.into()]).await.unwrap().remove(0);
-    refused(result, Code::InvalidArgument, &["asks for 1 replicas", "need a majority"]);
+    refused(result, Code::InvalidArgument, &["a quorum of 1", "always use a majority"]);
     let fresh = data.clone().local(Some(Duration::from_secs(1)));
     refused(fresh.get("a").await, unable, &["max_staleness_ms", "read_replicas"]);
     let conditions = vec![Condition::exists("a", false)];

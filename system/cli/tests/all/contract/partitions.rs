@@ -10,7 +10,8 @@ use super::placement::{client_of, run};
 use crate::redis::client::{LISTEN, Redis, request};
 use crate::support::api::{MemberAddRequest, MemberRemoveRequest};
 use crate::support::ports::free_ports;
-use crate::support::{Cluster, Kind, eventually};
+use crate::support::{Client, Cluster, Kind, eventually, http};
+use rustix::process::Signal;
 
 /// How long keys may take to move while the machine is busy.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -176,4 +177,62 @@ async fn a_stopped_member_with_an_eventual_keyspace_gives_its_strong_keys() {
     let line = format!("snapshot save saved.db --data-dir {}", data.display());
     crate::commands::common::quorate(data.parent().unwrap(), &line).ok();
     assert!(data.with_file_name("saved.db").exists());
+}
+
+#[tokio::test]
+async fn a_member_without_a_majority_takes_writes_unless_it_must_doubt_its_users() {
+    if Kind::current() == Kind::Etcd {
+        return;
+    }
+    let mut cluster = Cluster::three(&[]).await;
+    run(&cluster, "keyspace create carts --kind eventual --write 1 --read 1").await.ok();
+    let put = async |cluster: &Cluster| {
+        let (path, json) = ("/quorate.v1.Data/Put", r#"{"key": "aw=="}"#);
+        http::send(cluster.endpoint(0), "POST", path, &[("quorate-keyspace", "carts")], json).await
+    };
+    // A member that starts alone has no confirmation of its users.
+    let start_alone = async |cluster: &mut Cluster| {
+        cluster.kill(0);
+        cluster.start_again(0);
+        let client = Client::patient(cluster.endpoint(0), PATIENCE);
+        eventually("the member answers", PATIENCE, async || client.status().await.is_ok()).await;
+    };
+    let takes_writes = async |cluster: &Cluster| {
+        eventually("a write", PATIENCE, async || put(cluster).await.status == 200).await;
+    };
+    for (change, has_users) in [("user add ada:pw", true), ("user delete ada", false)] {
+        run(&cluster, change).await.ok();
+        cluster.client().await.read("applied").await;
+        [1, 2].iter().for_each(|other| cluster.signal(*other, Signal::STOP));
+        start_alone(&mut cluster).await;
+        if has_users {
+            eventually("a refusal", PATIENCE, async || {
+                let refusal = put(&cluster).await.body;
+                refusal.contains("--users-max-age") && refusal.contains("OUTCOME_NOT_APPLIED")
+            })
+            .await;
+            cluster.arguments(0).push("--users-max-age=0".to_owned());
+            start_alone(&mut cluster).await;
+            cluster.arguments(0).pop();
+        }
+        takes_writes(&cluster).await;
+        [1, 2].iter().for_each(|other| cluster.signal(*other, Signal::CONT));
+        cluster.leader().await;
+    }
+}
+
+#[tokio::test]
+async fn serial_keys_count_towards_the_limit_at_once() {
+    if Kind::current() == Kind::Etcd {
+        return;
+    }
+    let cluster = Cluster::single(&[]).await;
+    run(&cluster, "keyspace create carts --kind eventual --max-keys 2").await.ok();
+    let data = super::data_eventual::carts(&cluster, 0).serial();
+    let mut accepted = 0;
+    for key in 0..20 {
+        accepted += usize::from(data.put(format!("key{key}"), "v").await.is_ok());
+    }
+    // A count in the background can miss the one write that is not durable yet.
+    assert!((2..=3).contains(&accepted), "{accepted} keys");
 }

@@ -159,7 +159,11 @@ impl Open {
         } = request;
         let (key, level) = (checked_key(key)?, check_level(level)?);
         if lease != 0 {
-            return Err(lacks(&self.name, "leases", "set expire_after_ms"));
+            return Err(lacks(
+                &self.name,
+                "leases",
+                "give the key an expiry time (expire_after_ms in the API)",
+            ));
         }
         self.check_version(if_version)?;
         let expiry = convert::moment(expire_after_ms).map_or(Expiry::Never, Expiry::At);

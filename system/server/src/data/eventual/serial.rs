@@ -127,7 +127,7 @@ impl Open {
         match asked {
             0 => Ok(()),
             _ => Err(Status::invalid_argument(format!(
-                "quorate: the request asks for {asked} replicas, and linearizable ones need a majority: leave the number out"
+                "quorate: the request has a quorum of {asked}, and linearizable requests always use a majority: leave the quorum out"
             ))),
         }
     }
