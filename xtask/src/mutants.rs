@@ -21,6 +21,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     let crates = [
         "quorate-base",
         "quorate-clock",
+        "quorate-config",
         "quorate-crdt",
         "quorate-eventual",
         "quorate-ids",

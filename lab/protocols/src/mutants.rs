@@ -17,6 +17,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_paxos::mutants::ALL,
         quorate_crdt::mutants::ALL,
         quorate_ids::mutants::ALL,
+        quorate_config::mutants::ALL,
         quorate_detector::mutants::ALL,
         quorate_swim::mutants::ALL,
         quorate_pbft::mutants::ALL,
