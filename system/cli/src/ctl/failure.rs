@@ -20,6 +20,8 @@ pub const INTERRUPTED: u8 = 5;
 pub const IO: u8 = 6;
 /// A write whose condition does not hold: another client was faster.
 pub const LOST_RACE: u8 = 7;
+/// A wait that reached its `--timeout`. The program `timeout` has the same code.
+pub const TIMED_OUT: u8 = 124;
 /// Missing, superfluous or contradictory arguments.
 pub const BAD_ARGUMENTS: u8 = 128;
 /// The exit code that a shell reports for a program killed by SIGPIPE.

@@ -4,7 +4,7 @@
 //! fencing token in `QUORATE_FENCE` and the keyspace in `QUORATE_KEYSPACE`. `quorate` commands that it starts send this token with every write. Once another
 //! client has the lock, the command can therefore no longer write under a guarded prefix.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
@@ -77,7 +77,12 @@ pub async fn run(arguments: Arguments, global: &Global, is_etcdctl: bool) -> Res
     let held = if command.is_empty() {
         hold(&client, &place, &session, "session expired", global).await
     } else {
-        run_command(&command, name.as_bytes(), &place, &session, global).await
+        let fence = Fence { lock: name.as_bytes().to_vec().into(), token: place.token() };
+        let variables = [
+            ("ETCD_LOCK_KEY", OsString::from_vec(place.key().to_vec())),
+            ("ETCD_LOCK_REV", place.revision().to_string().into()),
+        ];
+        run_command(&command, &fence, &variables, ("lock", session.ended()), global).await
     };
     // Closing the session deletes the lock's key, so that the next client in the wait queue gets the lock at once.
     let closed = session.close().await;
@@ -145,41 +150,34 @@ pub fn interrupted() -> impl Future<Output = ()> {
     }
 }
 
-async fn run_command(
+/// Runs a command with a fencing token in its environment. `held` names what the token stands for, and `lost` resolves
+/// when that is lost.
+pub async fn run_command(
     command: &[OsString],
-    name: &[u8],
-    place: &Place,
-    session: &Session,
+    fence: &Fence,
+    variables: &[(&str, OsString)],
+    (held, lost): (&str, impl Future<Output = ()>),
     global: &Global,
 ) -> Result<(), Failure> {
-    let fence = Fence { lock: name.to_vec().into(), token: place.token() }.to_string();
     // The command keeps the tokens of outer locks.
     let fences = match std::env::var("QUORATE_FENCE") {
         Ok(outer) if !outer.is_empty() => format!("{outer},{fence}"),
-        Ok(_) | Err(_) => fence,
+        Ok(_) | Err(_) => fence.to_string(),
     };
     let child = Command::new(&command[0])
         .args(&command[1..])
         .stdin(std::process::Stdio::null())
-        .env("ETCD_LOCK_KEY", OsString::from_vec(place.key().to_vec()))
-        .env("ETCD_LOCK_REV", place.revision().to_string())
+        .envs(variables.iter().cloned())
         .env("QUORATE_FENCE", fences)
         .envs(global.keyspace()?.map(|keyspace| ("QUORATE_KEYSPACE", keyspace)))
         .spawn();
-    let mut child = child.map_err(|error| {
-        let command = command[0].to_string_lossy();
-        let reason = match error.kind() {
-            std::io::ErrorKind::NotFound => "executable file not found in $PATH".to_owned(),
-            _ => error.to_string(),
-        };
-        Failure::new(ERROR, format!("exec: {command:?}: {reason}"))
-    })?;
+    let mut child = child.map_err(|error| not_started(&command[0], &error))?;
     // The command receives the signal too and decides whether to end; the lock is held until it has ended.
     let _signals = tokio::spawn(interrupted());
     let ended = tokio::select! {
         ended = child.wait() => ended,
-        () = session.ended() => {
-            eprintln!("Warning: the lock was lost: its lease ended while the command runs.");
+        () = lost => {
+            eprintln!("Warning: the {held} was lost: its lease ended while the command runs.");
             child.wait().await
         }
     };
@@ -187,8 +185,17 @@ async fn run_command(
     if status.success() { Ok(()) } else { Err(failed(status)) }
 }
 
+/// The failure of a program that cannot be started.
+pub fn not_started(program: &OsStr, error: &std::io::Error) -> Failure {
+    let reason = match error.kind() {
+        std::io::ErrorKind::NotFound => "executable file not found in $PATH".to_owned(),
+        _ => error.to_string(),
+    };
+    Failure::new(ERROR, format!("exec: {:?}: {reason}", program.to_string_lossy()))
+}
+
 /// The exit code of the command, which etcdctl also returns.
-fn failed(status: ExitStatus) -> Failure {
+pub fn failed(status: ExitStatus) -> Failure {
     match status.code() {
         Some(code) => {
             let low = u8::try_from(code).unwrap_or(ERROR);

@@ -54,6 +54,7 @@ mod txn;
 mod units;
 mod user;
 mod values;
+mod waiting;
 mod watch;
 
 use std::ffi::OsString;
