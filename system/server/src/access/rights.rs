@@ -60,13 +60,14 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::RedisExecute => Needs::Keys,
         Rpc::ConfigSet
         | Rpc::ConfigGet
-        | Rpc::ConfigList
         | Rpc::ConfigHistory
         | Rpc::ConfigDiff
         | Rpc::ConfigRollback
         | Rpc::ConfigRelease
         | Rpc::ConfigDelete
         | Rpc::ConfigWatch => Needs::Keys,
+        // Users see the apps that they may read.
+        Rpc::ConfigList => Needs::User,
         Rpc::DiscoveryRegister
         | Rpc::DiscoveryDeregister
         | Rpc::DiscoveryUpdateCheck

@@ -4518,60 +4518,309 @@ pub mod redis_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
-/// A request.
+/// A key with its value.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigEntry {
+    /// At most 128 letters, digits and characters of "_-./". The first character is a letter or "_".
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    /// At most 65,536 bytes, without NUL. Empty in a response that masks a secret.
+    #[prost(string, tag = "2")]
+    pub value: ::prost::alloc::string::String,
+    /// The value is a secret. A key that was set as a secret once is a secret in all versions.
+    #[prost(bool, tag = "3")]
+    pub secret: bool,
+}
+/// The instances that get a staged release.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigAudience {
+    /// Names of instances; at most 100.
+    #[prost(string, repeated, tag = "1")]
+    pub instances: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// A percentage of all instances, chosen by a hash of their names. A larger percentage includes the instances of a smaller one.
+    #[prost(uint32, tag = "2")]
+    pub percent: u32,
+}
+/// What all changes have in common.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigChangeOptions {
+    /// The change is refused unless this is the newest version; 0 requires that the app does not exist.
+    #[prost(uint64, optional, tag = "1")]
+    pub if_version: ::core::option::Option<u64>,
+    /// The reason for the change, for the history; at most 1,024 bytes.
+    #[prost(string, tag = "2")]
+    pub comment: ::prost::alloc::string::String,
+    /// Who makes the change. With authentication, the name of the user replaces this field.
+    #[prost(string, tag = "3")]
+    pub author: ::prost::alloc::string::String,
+}
+/// The difference of one key.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigChange {
+    /// The key.
+    #[prost(string, tag = "1")]
+    pub key: ::prost::alloc::string::String,
+    /// The old value; absent if the key was added, empty for a secret.
+    #[prost(string, optional, tag = "2")]
+    pub before: ::core::option::Option<::prost::alloc::string::String>,
+    /// The new value; absent if the key was removed, empty for a secret.
+    #[prost(string, optional, tag = "3")]
+    pub after: ::core::option::Option<::prost::alloc::string::String>,
+    /// The values are secrets.
+    #[prost(bool, tag = "4")]
+    pub secret: bool,
+    /// The change concerns only the audience of a staged release.
+    #[prost(bool, tag = "5")]
+    pub staged: bool,
+}
+/// A version in the history.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigVersion {
+    /// Its number. The first version is 1.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// What created the version: "set", "rollback", "stage", "widen", "promote" or "abort".
+    #[prost(string, tag = "2")]
+    pub action: ::prost::alloc::string::String,
+    /// Who created the version.
+    #[prost(string, tag = "3")]
+    pub author: ::prost::alloc::string::String,
+    /// When, in milliseconds since 1970, by the clock of the member that took the call.
+    #[prost(uint64, tag = "4")]
+    pub time_ms: u64,
+    /// The author's comment.
+    #[prost(string, tag = "5")]
+    pub comment: ::prost::alloc::string::String,
+    /// The differences from the version before.
+    #[prost(message, repeated, tag = "6")]
+    pub changes: ::prost::alloc::vec::Vec<ConfigChange>,
+    /// The schema differs from that of the version before.
+    #[prost(bool, tag = "7")]
+    pub schema_changed: bool,
+    /// The audience, if the version has a staged release.
+    #[prost(message, optional, tag = "8")]
+    pub audience: ::core::option::Option<ConfigAudience>,
+}
+/// A change of keys.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigSetRequest {
+    /// The name of the app: at most 128 letters, digits and characters of "_-.".
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// The keys to set.
+    #[prost(message, repeated, tag = "2")]
+    pub entries: ::prost::alloc::vec::Vec<ConfigEntry>,
+    /// The keys to remove. A key that does not exist is ignored.
+    #[prost(string, repeated, tag = "3")]
+    pub remove: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Removes all keys that `entries` does not name.
+    #[prost(bool, tag = "4")]
+    pub replace: bool,
+    /// A new JSON Schema for the object of all keys; empty removes the schema.
+    #[prost(string, optional, tag = "5")]
+    pub schema: ::core::option::Option<::prost::alloc::string::String>,
+    /// Stages the change: only this audience gets it until the release is promoted. An app has at most one staged release.
+    #[prost(message, optional, tag = "6")]
+    pub stage: ::core::option::Option<ConfigAudience>,
+    /// Condition, comment and author.
+    #[prost(message, optional, tag = "7")]
+    pub options: ::core::option::Option<ConfigChangeOptions>,
+}
+/// The result of a change.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigChangeResponse {
+    /// The number of the newest version.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// The version that the call created; absent if the app was already as requested.
+    #[prost(message, optional, tag = "2")]
+    pub created: ::core::option::Option<ConfigVersion>,
+}
+/// A read of keys.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigGetRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// The keys to read, which must exist; empty for all keys.
+    #[prost(string, repeated, tag = "2")]
+    pub keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The version to read; 0 for the newest.
+    #[prost(uint64, tag = "3")]
+    pub version: u64,
+    /// The name of the instance that reads. It gets the staged values if it is in the audience. An empty name is in no audience.
+    #[prost(string, tag = "4")]
+    pub instance: ::prost::alloc::string::String,
+    /// Returns the values of secrets.
+    #[prost(bool, tag = "5")]
+    pub reveal: bool,
+}
+/// The keys of an app, as one instance sees them.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigGetResponse {
+    /// The version.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// The keys, ascending.
+    #[prost(message, repeated, tag = "2")]
+    pub entries: ::prost::alloc::vec::Vec<ConfigEntry>,
+    /// The JSON Schema; empty if there is none.
+    #[prost(string, tag = "3")]
+    pub schema: ::prost::alloc::string::String,
+    /// The audience, if the version has a staged release.
+    #[prost(message, optional, tag = "4")]
+    pub audience: ::core::option::Option<ConfigAudience>,
+    /// The instance is in the audience, so `entries` includes the staged changes.
+    #[prost(bool, tag = "5")]
+    pub staged: bool,
+}
+/// A request for the names of apps.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigListRequest {
+    /// The `next` of the previous response; empty for the first page.
+    #[prost(string, tag = "1")]
+    pub from: ::prost::alloc::string::String,
+}
+/// A page of apps.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigListResponse {
+    /// The names of the apps.
+    #[prost(string, repeated, tag = "1")]
+    pub apps: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The `from` of the next page; empty on the last page.
+    #[prost(string, tag = "2")]
+    pub next: ::prost::alloc::string::String,
+}
+/// A request for versions.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigHistoryRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// Only changes of these keys; empty for all changes.
+    #[prost(string, repeated, tag = "2")]
+    pub keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The newest version to return; 0 for the newest of all.
+    #[prost(uint64, tag = "3")]
+    pub from: u64,
+}
+/// A page of versions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigHistoryResponse {
+    /// The versions, newest first.
+    #[prost(message, repeated, tag = "1")]
+    pub versions: ::prost::alloc::vec::Vec<ConfigVersion>,
+    /// The `from` of the next page; 0 on the last page.
+    #[prost(uint64, tag = "2")]
+    pub next: u64,
+}
+/// Two versions to compare.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigDiffRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// Only these keys; empty for all keys.
+    #[prost(string, repeated, tag = "2")]
+    pub keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The first version; 0 is the app without keys. Absent: the newest version before `to` in which the keys had other values.
+    #[prost(uint64, optional, tag = "3")]
+    pub from: ::core::option::Option<u64>,
+    /// The second version; 0 for the newest.
+    #[prost(uint64, tag = "4")]
+    pub to: u64,
+}
+/// The differences between two versions.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ConfigDiffResponse {
+    /// The first version.
+    #[prost(uint64, tag = "1")]
+    pub from: u64,
+    /// The second version.
+    #[prost(uint64, tag = "2")]
+    pub to: u64,
+    /// The keys that differ, and then the staged changes of the second version.
+    #[prost(message, repeated, tag = "3")]
+    pub changes: ::prost::alloc::vec::Vec<ConfigChange>,
+    /// The schemas differ.
+    #[prost(bool, tag = "4")]
+    pub schema_changed: bool,
+}
+/// A return to earlier values.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigRollbackRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// Only these keys; empty for all keys.
+    #[prost(string, repeated, tag = "2")]
+    pub keys: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The version whose values return; 0 for the newest version in which the keys had other values.
+    #[prost(uint64, tag = "3")]
+    pub to: u64,
+    /// Condition, comment and author.
+    #[prost(message, optional, tag = "4")]
+    pub options: ::core::option::Option<ConfigChangeOptions>,
+}
+/// The next step of the staged release.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigReleaseRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// Condition, comment and author.
+    #[prost(message, optional, tag = "5")]
+    pub options: ::core::option::Option<ConfigChangeOptions>,
+    /// The step; required.
+    #[prost(oneof = "config_release_request::Step", tags = "2, 3, 4")]
+    pub step: ::core::option::Option<config_release_request::Step>,
+}
+/// Nested message and enum types in `ConfigReleaseRequest`.
+pub mod config_release_request {
+    /// The step; required.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Step {
+        /// Adds instances to the audience, or raises its percentage. The percentage 0 keeps the present one.
+        #[prost(message, tag = "2")]
+        Widen(super::ConfigAudience),
+        /// Must be true. All instances get the staged values.
+        #[prost(bool, tag = "3")]
+        Promote(bool),
+        /// Must be true. The audience returns to the values of all other instances.
+        #[prost(bool, tag = "4")]
+        Abort(bool),
+    }
+}
+/// An app to delete.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigDeleteRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// The call is refused unless this is the newest version.
+    #[prost(uint64, optional, tag = "2")]
+    pub if_version: ::core::option::Option<u64>,
+}
+/// The app does not exist any more.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigSetRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigSetResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigGetRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigGetResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigListRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigListResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigHistoryRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigHistoryResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigDiffRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigDiffResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigRollbackRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigRollbackResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigReleaseRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigReleaseResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigDeleteRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigDeleteResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigWatchRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct ConfigWatchResponse {}
+pub struct ConfigDeleteResponse {
+    /// The app existed before the call.
+    #[prost(bool, tag = "1")]
+    pub existed: bool,
+}
+/// An app to follow.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ConfigWatchRequest {
+    /// The name of the app.
+    #[prost(string, tag = "1")]
+    pub app: ::prost::alloc::string::String,
+    /// The name of the instance, as in ConfigGetRequest.
+    #[prost(string, tag = "2")]
+    pub instance: ::prost::alloc::string::String,
+    /// Returns the values of secrets.
+    #[prost(bool, tag = "3")]
+    pub reveal: bool,
+}
 /// Generated client implementations.
 pub mod config_client {
     #![allow(
@@ -4583,7 +4832,18 @@ pub mod config_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Config.
+    /// Configuration in a strong keyspace. An app is a named set of keys with text values. Every change of an app is atomic and creates a version.
+    ///
+    /// The records of an app are under "/quorate/config/APP/". A call needs the right to read this prefix, and a change also needs the right to
+    /// write it. All reads are linearizable. A failed call carries a Failure, as the calls of Data do:
+    ///
+    /// | code | meaning |
+    /// |---|---|
+    /// | INVALID_ARGUMENT | a name, a value or the schema is invalid, a limit is exceeded, or the values break the schema |
+    /// | NOT_FOUND | the app, the key or the version does not exist |
+    /// | ABORTED | `if_version` is not the newest version |
+    /// | FAILED_PRECONDITION | the call conflicts with a staged release, or needs one |
+    /// | DATA_LOSS | a record under the prefix cannot be read |
     #[derive(Debug, Clone)]
     pub struct ConfigClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -4653,12 +4913,12 @@ pub mod config_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Set.
+        /// Sets and removes keys, and replaces the schema, in one version. Creates the app if it does not exist.
         pub async fn set(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigSetRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigSetResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         > {
             self.inner
@@ -4675,7 +4935,7 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "Set"));
             self.inner.unary(req, path, codec).await
         }
-        /// Get.
+        /// Reads the keys of an app.
         pub async fn get(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigGetRequest>,
@@ -4697,7 +4957,7 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "Get"));
             self.inner.unary(req, path, codec).await
         }
-        /// List.
+        /// Lists the apps that the caller may read.
         pub async fn list(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigListRequest>,
@@ -4719,7 +4979,7 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "List"));
             self.inner.unary(req, path, codec).await
         }
-        /// History.
+        /// Lists the versions of an app, newest first.
         pub async fn history(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigHistoryRequest>,
@@ -4743,7 +5003,7 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "History"));
             self.inner.unary(req, path, codec).await
         }
-        /// Diff.
+        /// Compares two versions.
         pub async fn diff(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigDiffRequest>,
@@ -4765,12 +5025,12 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "Diff"));
             self.inner.unary(req, path, codec).await
         }
-        /// Rollback.
+        /// Creates a version with the values of an earlier one. The schema stays, and the values must satisfy it.
         pub async fn rollback(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigRollbackRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigRollbackResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         > {
             self.inner
@@ -4790,12 +5050,12 @@ pub mod config_client {
                 .insert(GrpcMethod::new("quorate.v1.Config", "Rollback"));
             self.inner.unary(req, path, codec).await
         }
-        /// Release.
+        /// Widens, promotes or aborts the staged release.
         pub async fn release(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigReleaseRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigReleaseResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         > {
             self.inner
@@ -4814,7 +5074,7 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "Release"));
             self.inner.unary(req, path, codec).await
         }
-        /// Delete.
+        /// Deletes an app with its history. If the app is created again, its version numbers continue.
         pub async fn delete(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigDeleteRequest>,
@@ -4836,12 +5096,13 @@ pub mod config_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Config", "Delete"));
             self.inner.unary(req, path, codec).await
         }
-        /// Watch.
+        /// Sends the keys of an app at once, and again whenever a value changes for the instance. A slow reader skips versions.
+        /// While the app does not exist, the response has the version 0.
         pub async fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::ConfigWatchRequest>,
         ) -> std::result::Result<
-            tonic::Response<tonic::codec::Streaming<super::ConfigWatchResponse>>,
+            tonic::Response<tonic::codec::Streaming<super::ConfigGetResponse>>,
             tonic::Status,
         > {
             self.inner
@@ -4873,15 +5134,15 @@ pub mod config_server {
     /// Generated trait containing gRPC methods that should be implemented for use with ConfigServer.
     #[async_trait]
     pub trait Config: std::marker::Send + std::marker::Sync + 'static {
-        /// Set.
+        /// Sets and removes keys, and replaces the schema, in one version. Creates the app if it does not exist.
         async fn set(
             &self,
             request: tonic::Request<super::ConfigSetRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigSetResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         >;
-        /// Get.
+        /// Reads the keys of an app.
         async fn get(
             &self,
             request: tonic::Request<super::ConfigGetRequest>,
@@ -4889,7 +5150,7 @@ pub mod config_server {
             tonic::Response<super::ConfigGetResponse>,
             tonic::Status,
         >;
-        /// List.
+        /// Lists the apps that the caller may read.
         async fn list(
             &self,
             request: tonic::Request<super::ConfigListRequest>,
@@ -4897,7 +5158,7 @@ pub mod config_server {
             tonic::Response<super::ConfigListResponse>,
             tonic::Status,
         >;
-        /// History.
+        /// Lists the versions of an app, newest first.
         async fn history(
             &self,
             request: tonic::Request<super::ConfigHistoryRequest>,
@@ -4905,7 +5166,7 @@ pub mod config_server {
             tonic::Response<super::ConfigHistoryResponse>,
             tonic::Status,
         >;
-        /// Diff.
+        /// Compares two versions.
         async fn diff(
             &self,
             request: tonic::Request<super::ConfigDiffRequest>,
@@ -4913,23 +5174,23 @@ pub mod config_server {
             tonic::Response<super::ConfigDiffResponse>,
             tonic::Status,
         >;
-        /// Rollback.
+        /// Creates a version with the values of an earlier one. The schema stays, and the values must satisfy it.
         async fn rollback(
             &self,
             request: tonic::Request<super::ConfigRollbackRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigRollbackResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         >;
-        /// Release.
+        /// Widens, promotes or aborts the staged release.
         async fn release(
             &self,
             request: tonic::Request<super::ConfigReleaseRequest>,
         ) -> std::result::Result<
-            tonic::Response<super::ConfigReleaseResponse>,
+            tonic::Response<super::ConfigChangeResponse>,
             tonic::Status,
         >;
-        /// Delete.
+        /// Deletes an app with its history. If the app is created again, its version numbers continue.
         async fn delete(
             &self,
             request: tonic::Request<super::ConfigDeleteRequest>,
@@ -4939,17 +5200,29 @@ pub mod config_server {
         >;
         /// Server streaming response type for the Watch method.
         type WatchStream: tonic::codegen::tokio_stream::Stream<
-                Item = std::result::Result<super::ConfigWatchResponse, tonic::Status>,
+                Item = std::result::Result<super::ConfigGetResponse, tonic::Status>,
             >
             + std::marker::Send
             + 'static;
-        /// Watch.
+        /// Sends the keys of an app at once, and again whenever a value changes for the instance. A slow reader skips versions.
+        /// While the app does not exist, the response has the version 0.
         async fn watch(
             &self,
             request: tonic::Request<super::ConfigWatchRequest>,
         ) -> std::result::Result<tonic::Response<Self::WatchStream>, tonic::Status>;
     }
-    /// Config.
+    /// Configuration in a strong keyspace. An app is a named set of keys with text values. Every change of an app is atomic and creates a version.
+    ///
+    /// The records of an app are under "/quorate/config/APP/". A call needs the right to read this prefix, and a change also needs the right to
+    /// write it. All reads are linearizable. A failed call carries a Failure, as the calls of Data do:
+    ///
+    /// | code | meaning |
+    /// |---|---|
+    /// | INVALID_ARGUMENT | a name, a value or the schema is invalid, a limit is exceeded, or the values break the schema |
+    /// | NOT_FOUND | the app, the key or the version does not exist |
+    /// | ABORTED | `if_version` is not the newest version |
+    /// | FAILED_PRECONDITION | the call conflicts with a staged release, or needs one |
+    /// | DATA_LOSS | a record under the prefix cannot be read |
     #[derive(Debug)]
     pub struct ConfigServer<T> {
         inner: Arc<T>,
@@ -5031,7 +5304,7 @@ pub mod config_server {
                     struct SetSvc<T: Config>(pub Arc<T>);
                     impl<T: Config> tonic::server::UnaryService<super::ConfigSetRequest>
                     for SetSvc<T> {
-                        type Response = super::ConfigSetResponse;
+                        type Response = super::ConfigChangeResponse;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -5250,7 +5523,7 @@ pub mod config_server {
                         T: Config,
                     > tonic::server::UnaryService<super::ConfigRollbackRequest>
                     for RollbackSvc<T> {
-                        type Response = super::ConfigRollbackResponse;
+                        type Response = super::ConfigChangeResponse;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -5295,7 +5568,7 @@ pub mod config_server {
                         T: Config,
                     > tonic::server::UnaryService<super::ConfigReleaseRequest>
                     for ReleaseSvc<T> {
-                        type Response = super::ConfigReleaseResponse;
+                        type Response = super::ConfigChangeResponse;
                         type Future = BoxFuture<
                             tonic::Response<Self::Response>,
                             tonic::Status,
@@ -5385,7 +5658,7 @@ pub mod config_server {
                         T: Config,
                     > tonic::server::ServerStreamingService<super::ConfigWatchRequest>
                     for WatchSvc<T> {
-                        type Response = super::ConfigWatchResponse;
+                        type Response = super::ConfigGetResponse;
                         type ResponseStream = T::WatchStream;
                         type Future = BoxFuture<
                             tonic::Response<Self::ResponseStream>,

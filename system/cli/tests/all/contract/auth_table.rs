@@ -59,7 +59,9 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
         Rpc::RedisExecute => Takes::Rights,
-Rpc::ConfigSet | Rpc::ConfigGet | Rpc::ConfigList | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete | Rpc::ConfigWatch => Takes::Rights,
+        Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete => Takes::Rights,
+        Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
+        Rpc::ConfigList => Takes::User,
 Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
         Rpc::KvRange
         | Rpc::KvRangeStream
@@ -164,6 +166,7 @@ async fn kv(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::KvCompact => client.compact(1, false).await.map(drop),
         Rpc::WatchWatch => watch(client).await,
         Rpc::RedisExecute => crate::redis::execute(client, "GET t/k").await.map(drop),
+        _ if rpc.path().contains(".Config/") => crate::services::config::call(client, rpc).await,
         other => cluster(client, other).await,
     }
 }
