@@ -55,6 +55,7 @@ mod txn;
 mod units;
 mod user;
 mod values;
+mod waiting;
 mod watch;
 
 use std::ffi::OsString;

@@ -5,4 +5,5 @@ pub mod consul;
 pub mod discovery;
 pub mod dns;
 pub mod ids;
+pub mod shell;
 pub mod sync;
