@@ -36,6 +36,9 @@ pub struct UpArguments {
     /// Let Redis clients connect, at the port after the one for peers of each member
     #[arg(long)]
     redis: bool,
+    /// Serve Consul's HTTP API and DNS, 3 and 4 ports after the one for clients of each member
+    #[arg(long)]
+    consul: bool,
     /// Additional flags for every member; see `quorate serve --help`
     #[arg(last = true, value_name = "SERVE FLAGS")]
     flags: Vec<String>,
@@ -77,8 +80,8 @@ async fn run(arguments: UpArguments) -> Result<(), String> {
         News::Done(text) | News::Ended(text) => say(&format!("{text}\n")),
         News::Stopping => say("Stopping.\n"),
     };
-    let UpArguments { nodes, fresh, data_dir, base_port, redis, flags } = arguments;
-    let options = Options { data_dir, nodes, base_port, fresh, spares: 0, redis, flags };
+    let UpArguments { nodes, fresh, data_dir, base_port, redis, consul, flags } = arguments;
+    let options = Options { data_dir, nodes, base_port, fresh, spares: 0, redis, consul, flags };
     up::run(&options, &mut stop, &tell).await
 }
 
@@ -107,16 +110,20 @@ fn introduction(cluster: &ClusterFile, path: &Path, took: Duration, missing: usi
     );
     for member in &cluster.members {
         let redis = member.redis.as_ref().map_or_else(String::new, |url| format!("  {url}"));
+        let consul = member.consul.as_ref().zip(member.dns.as_ref());
+        let consul = consul.map_or_else(String::new, |(url, dns)| format!("  consul {url}  dns {dns}"));
         text.push_str(&format!(
-            "  {}  {}{redis}  log {}\n",
+            "  {}  {}{redis}{consul}  log {}\n",
             member.name,
             member.client_url,
             member.log_file.display()
         ));
     }
+    let consul = cluster.members.iter().find_map(|member| member.consul.as_ref());
+    let curl = consul.map_or_else(String::new, |url| format!("  curl {url}/v1/catalog/services\n"));
     text.push_str(&format!(
         "\nTry from a second shell:\n\n  {program} status{data_dir}\n  {program} put greeting hello{own_endpoints}\n  \
-         etcdctl --endpoints {endpoints} get greeting\n\nCtrl-C stops it.\n"
+         etcdctl --endpoints {endpoints} get greeting\n{curl}\nCtrl-C stops it.\n"
     ));
     text
 }

@@ -60,6 +60,12 @@ pub struct MemberEntry {
     /// The URL for Redis clients, if the cluster has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis: Option<String>,
+    /// The URL of Consul's HTTP API, if the cluster serves it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consul: Option<String>,
+    /// The host and port for DNS queries, if the cluster serves them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dns: Option<String>,
     /// The process id, while the member runs.
     pub pid: Option<u32>,
     /// The data directory of the member.
@@ -97,6 +103,16 @@ impl ClusterFile {
         self
     }
 
+    /// Adds addresses for Consul's HTTP API and for DNS to each member: the two ports after the one for Redis clients.
+    pub(crate) fn with_consul(mut self) -> ClusterFile {
+        for (member, i) in self.members.iter_mut().zip(0..) {
+            let port = self.base_port + 10 * i + 3;
+            member.consul = Some(format!("http://127.0.0.1:{port}"));
+            member.dns = Some(format!("127.0.0.1:{}", port + 1));
+        }
+        self
+    }
+
     /// The description of a new cluster.
     pub fn new(directory: &Path, nodes: u16, base_port: u16) -> ClusterFile {
         let member = |i: u16| {
@@ -105,6 +121,8 @@ impl ClusterFile {
                 client_url: format!("http://127.0.0.1:{}", base_port + 10 * i),
                 peer_url: format!("http://127.0.0.1:{}", base_port + 10 * i + 1),
                 redis: None,
+                consul: None,
+                dns: None,
                 pid: None,
                 data_dir: directory.join(&name).join("data"),
                 log_file: directory.join(&name).join("node.log"),

@@ -412,6 +412,8 @@ fn arguments(
     ];
     arguments.extend(pairs.map(|(flag, value)| format!("--{flag}={value}")));
     arguments.extend(own.redis.iter().map(|url| format!("--listen-redis-urls={url}")));
+    arguments.extend(own.consul.iter().map(|url| format!("--listen-consul-urls={url}")));
+    arguments.extend(own.dns.iter().map(|address| format!("--listen-dns={address}")));
     for (other, member) in members.iter().enumerate().filter(|(other, _)| *other != index) {
         arguments.push(format!("--peer-route={}={}", member.name, relays.route(index, other)));
     }

@@ -35,6 +35,8 @@ pub struct Options {
     pub spares: u16,
     /// Whether the members serve Redis clients, see [`MemberEntry::redis`](directory::MemberEntry::redis).
     pub redis: bool,
+    /// Whether the members serve Consul's HTTP API and DNS, see [`MemberEntry::consul`](directory::MemberEntry::consul).
+    pub consul: bool,
     /// Additional flags of `quorate serve` for every member.
     pub flags: Vec<String>,
 }
@@ -67,11 +69,12 @@ pub enum News<'a> {
 /// # Errors
 /// One line: the cluster cannot be started, or a member had to be killed.
 pub async fn run(options: &Options, stop: &mut Stop, tell: &dyn Fn(News)) -> Result<(), String> {
-    let Options { data_dir, nodes, base_port, fresh, spares, redis, flags } = options;
+    let Options { data_dir, nodes, base_port, fresh, spares, redis, consul, flags } = options;
     let wanted = Wanted { nodes: *nodes, base_port: *base_port, fresh: *fresh };
     let (directory, cluster) = Directory::open(data_dir, wanted)?;
     let cluster = cluster.with_spares(&directory.path, *spares);
     let cluster = if *redis { cluster.with_redis() } else { cluster };
+    let cluster = if *consul { cluster.with_consul() } else { cluster };
     // The ports stay bound until the members start, so that no relay is given one of them.
     let ports = reserve(&cluster)?;
     let fail = |error: std::io::Error| format!("{}: {error}", data_dir.display());
@@ -191,7 +194,9 @@ fn reserve(cluster: &ClusterFile) -> Result<Vec<TcpListener>, String> {
     for member in &cluster.members {
         let urls = [(&member.client_url, "clients"), (&member.peer_url, "peers")];
         let redis = member.redis.iter().map(|url| (url, "Redis clients"));
-        for (url, purpose) in urls.into_iter().chain(redis) {
+        let consul = member.consul.iter().map(|url| (url, "Consul clients"));
+        let dns = member.dns.iter().map(|address| (address, "DNS clients"));
+        for (url, purpose) in urls.into_iter().chain(redis).chain(consul).chain(dns) {
             let port =
                 url.rsplit(':').next().and_then(|port| port.parse().ok()).expect("our own URL");
             held.push(TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(|error| {

@@ -51,6 +51,7 @@ impl Within {
                 data_dir: data_dir.to_owned(),
                 base_port: Some(free_base_port()),
                 redis,
+                consul: false,
                 spares,
                 flags: flags.to_vec(),
             };

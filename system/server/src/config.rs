@@ -147,6 +147,8 @@ pub struct Edge {
     pub listen_redis_urls: Vec<String>,
     /// The databases of Redis clients: numbers with the names of eventual keyspaces. If there is none, database 0 is a keyspace that the members create.
     pub redis_databases: Vec<(u32, String)>,
+    /// The options of Consul's HTTP API.
+    pub consul: crate::ConsulOptions,
     /// Whether calls are measured for each method, which makes the metrics page long.
     pub extensive_metrics: bool,
     /// A unary call that takes longer is logged; zero turns this off.

@@ -118,6 +118,7 @@ pub fn run_at(
         crate::member::notify::stopping();
         runtime.block_on(crate::member::leadership::hand_over(&host, config.election_timeout));
         stopping.send_replace(true);
+        service.consul.end_waits();
         servers.into_iter().for_each(|server| drop(server.join()));
         if let Some(tracer) = tracer {
             tracer.stop();
@@ -174,6 +175,7 @@ fn listen_for_clients(config: &Config) -> Result<Vec<Listener>, ServeError> {
         (&edge.listen_client_http_urls, "--listen-client-http-urls", Serves::Http),
         (&edge.listen_metrics_urls, "--listen-metrics-urls", Serves::Metrics),
         (&edge.listen_redis_urls, "--listen-redis-urls", Serves::Redis),
+        (&edge.consul.listen_urls, "--listen-consul-urls", Serves::Consul),
     ];
     let mut listeners: Vec<Listener> = Vec::new();
     for (urls, flag, serves) in lists {

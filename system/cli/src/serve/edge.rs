@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_server::{Edge, ListenTls, PeerTls, SelfSigned};
+use quorate_server::{ConsulOptions, Edge, ListenTls, PeerTls, SelfSigned};
 use quorate_tls::{CipherSuites, ClientFiles, ServerFiles, TlsError, Versions};
 
 use super::FlagError;
@@ -24,6 +24,7 @@ pub fn edge(settings: &Settings) -> Result<Edge, FlagError> {
         listen_redis_urls: redis_urls(settings),
         redis_databases: value::databases(settings.text("redis-db"))
             .expect("checked when it was set"),
+        consul: consul(settings)?,
         extensive_metrics: settings.text("metrics") == "extensive",
         slow_request: settings.time("warning-unary-request-duration"),
         gateway: settings.is("enable-grpc-gateway"),
@@ -42,6 +43,22 @@ fn words(settings: &Settings, name: &str) -> Vec<String> {
 
 fn redis_urls(settings: &Settings) -> Vec<String> {
     value::urls(settings.text("listen-redis-urls")).map(value::redis_url).collect()
+}
+
+fn consul(settings: &Settings) -> Result<ConsulOptions, FlagError> {
+    let node_id = settings.text("consul-node-id").to_owned();
+    let lengths = node_id.split('-').map(str::len);
+    let is_hex = node_id.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
+    if !(node_id.is_empty() || is_hex && lengths.eq([8, 4, 4, 4, 12])) {
+        return Err(FlagError(format!("--consul-node-id is {node_id:?}: expected a UUID")));
+    }
+    let pair = |word: &str| match word.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        _ => Err(FlagError(format!("--consul-node-meta has {word:?}: expected KEY=VALUE"))),
+    };
+    let pairs = value::urls(settings.text("consul-node-meta")).map(pair);
+    let node_meta = pairs.collect::<Result<_, _>>()?;
+    Ok(ConsulOptions { listen_urls: settings.urls("listen-consul-urls"), node_id, node_meta })
 }
 
 fn path(settings: &Settings, name: &str) -> Option<PathBuf> {
@@ -63,7 +80,7 @@ fn suites(settings: &Settings) -> Result<CipherSuites, FlagError> {
 
 /// The TLS settings of client URLs, if any of them uses TLS.
 fn client_tls(settings: &Settings) -> Result<Option<ListenTls>, FlagError> {
-    let lists = ["listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"];
+    let lists = ["listen-client-urls", "listen-client-http-urls", "listen-metrics-urls", "listen-consul-urls"];
     let urls = lists.iter().flat_map(|list| settings.urls(list));
     let urls: Vec<String> = urls.chain(redis_urls(settings)).collect();
     let Some(secure) = urls.iter().find(|url| value::is_secure(url)) else {

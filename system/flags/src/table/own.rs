@@ -1,6 +1,6 @@
 //! Flags that etcd does not have.
 
-use super::Kind::{Bool, Choice, Count, Databases, Duration, ListenRedis, Path, Routes, Text};
+use super::Kind::{Bool, Choice, Count, Databases, Duration, Listen, ListenRedis, Path, Routes, Text};
 use super::{Flag, works};
 
 pub const FLAGS: &[Flag] = &[
@@ -65,6 +65,24 @@ pub const FLAGS: &[Flag] = &[
         Databases,
         "The eventual or strong keyspaces of Redis' database numbers, as 0=carts,1=sessions; may be repeated. 2=carts:serial has \
          the serial keys of a keyspace. Without the flag, database 0 is the keyspace redis, which the members create.",
+    ),
+    works(
+        "listen-consul-urls",
+        "",
+        Listen,
+        "Where clients reach Consul's HTTP API: http://127.0.0.1:8500, or https:// with TLS.",
+    ),
+    works(
+        "consul-node-id",
+        "",
+        Text,
+        "The UUID of this member's node in Consul's catalog. Without the flag it is made of the ids of the cluster and the member.",
+    ),
+    works(
+        "consul-node-meta",
+        "",
+        Text,
+        "The metadata of this member's node in Consul's catalog, as rack=7,os=linux.",
     ),
     works(
         "max-half-open-connections",

@@ -126,6 +126,14 @@ impl Service {
         }
     }
 
+    /// Identifies a caller of another protocol than gRPC: by its token, or else by a name that a password or a certificate has
+    /// proved.
+    pub async fn identify_by(&self, token: Option<Bytes>, name: Option<Bytes>) -> Known {
+        let credentials = Credentials { token, common_name: name };
+        self.await_token(&credentials).await;
+        self.identify(credentials, self.view().auth())
+    }
+
     fn identify(&self, credentials: Credentials, users: &Auth) -> Known {
         let auth_revision = users.revision();
         let named = |user: Bytes, auth_revision, pinned| Known {

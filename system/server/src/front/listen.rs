@@ -20,6 +20,8 @@ pub enum Serves {
     Metrics,
     /// The Redis protocol: `--listen-redis-urls`.
     Redis,
+    /// Consul's HTTP API: `--listen-consul-urls`.
+    Consul,
 }
 
 /// Whether clients speak TLS on a socket.

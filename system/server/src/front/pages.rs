@@ -28,6 +28,14 @@ pub async fn answer(
     {
         return refusal;
     }
+    if connection.serves == Serves::Consul {
+        let client = crate::consul::Client {
+            address: connection.addresses.remote_addr,
+            certified: connection.identity.clone(),
+        };
+        let answer = crate::consul::answer(&front.service, &front.options.cors, client, request);
+        return answer.await.map(|body| ResponseBody::plain(tonic::body::Body::new(body)));
+    }
     let origin = allowed_origin(front, &request);
     let mut response = if request.method() == Method::OPTIONS {
         with(StatusCode::OK, super::answer::TEXT, "")
@@ -58,7 +66,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     match connection.serves {
         Serves::Everything | Serves::Http => {}
         Serves::Metrics if is_watched => {}
-        Serves::Metrics | Serves::Grpc | Serves::Redis => return not_found(),
+        Serves::Metrics | Serves::Grpc | Serves::Redis | Serves::Consul => return not_found(),
     }
     let own = path.strip_prefix('/').filter(|call| call.starts_with(OWN));
     let call = path.strip_prefix(GATEWAY).or_else(|| path.strip_prefix(OLD_GATEWAY)).or(own);
