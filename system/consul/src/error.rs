@@ -61,6 +61,17 @@ impl From<ReadError> for Error {
     }
 }
 
+impl From<quorate_discovery::Error> for Error {
+    fn from(error: quorate_discovery::Error) -> Error {
+        use quorate_discovery::Error::{Invalid, NoCheck, NoInstance, NoNode, Read};
+        match error {
+            Invalid(why) => Error::invalid(why),
+            NoNode(_) | NoInstance(_) | NoCheck(_) => Error::not_found(error.to_string()),
+            Read(error) => error.into(),
+        }
+    }
+}
+
 /// A client's text in quotes, shortened for an error message.
 pub fn quoted(text: &str) -> String {
     match text.char_indices().nth(128) {

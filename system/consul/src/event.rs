@@ -102,11 +102,10 @@ pub fn list(
     name: &str,
     is_wanted: impl Fn(&Event) -> bool,
 ) -> Result<Found<Vec<Event>>> {
-    let range = KeyRange::prefix(EVENT);
-    let pairs = draft.peek(&range)?;
+    let pairs = draft.peek(&KeyRange::prefix(EVENT))?;
     let mut value: Vec<Event> = pairs.iter().filter_map(|pair| keys::decode(&pair.value)).collect();
     let last_deleted = value.first().map_or(1, |oldest| oldest.number.saturating_sub(1).max(1));
     value.retain(|event| (name.is_empty() || event.name == name) && is_wanted(event));
     let index = value.last().map_or(last_deleted, |event| event.number);
-    Ok(Found { value, index, ranges: vec![range] })
+    Ok((value, index))
 }

@@ -19,7 +19,9 @@ pub fn parse(body: &[u8]) -> Result<Value> {
 pub fn duration(name: &str, text: &str) -> Result<Duration> {
     quorate_flags::value::duration(text).ok_or_else(|| {
         let text = quoted(text);
-        Error::invalid(format!("{name} has the invalid duration {text}: expected 10s, 1m30s or alike"))
+        Error::invalid(format!(
+            "{name} has the invalid duration {text}: expected 10s, 1m30s or alike"
+        ))
     })
 }
 
@@ -31,6 +33,11 @@ impl<'a> Fields<'a> {
     /// Checks that a value is an object. `name` names it in the error.
     pub fn of(name: &str, value: &'a Value) -> Result<Fields<'a>> {
         value.as_object().map(Fields).ok_or_else(|| wrong(name, value, "an object"))
+    }
+
+    /// True if every field is `null` or empty text.
+    pub fn is_empty(self) -> bool {
+        self.0.values().all(|value| value.is_null() || value == "")
     }
 
     /// A field of any type.

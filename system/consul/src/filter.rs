@@ -176,7 +176,8 @@ impl Parser<'_> {
     fn take(&mut self, token: &str) -> bool {
         let rest = self.rest.trim_start().strip_prefix(token);
         let is_word = token.ends_with(is_in_name);
-        let rest = rest.filter(|rest| !(is_word && rest.starts_with(|c| is_in_name(c) || c == '.')));
+        let rest =
+            rest.filter(|rest| !(is_word && rest.starts_with(|c| is_in_name(c) || c == '.')));
         rest.inspect(|rest| self.rest = rest).is_some()
     }
 

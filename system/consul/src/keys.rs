@@ -31,23 +31,8 @@ const FLOOR: &str = "/quorate/consul/floor";
 /// The first byte of every record: the version of its format.
 pub(crate) const FORMAT: u8 = 1;
 
-/// A result and what it depends on.
-#[derive(Clone, Debug)]
-pub struct Found<T> {
-    /// The result.
-    pub value: T,
-    /// The index of the result: at least 1.
-    pub index: i64,
-    /// The result changes only if a key in these ranges does.
-    pub ranges: Vec<KeyRange>,
-}
-
-impl<T> Found<T> {
-    /// Converts the result.
-    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> Found<U> {
-        Found { value: convert(self.value), index: self.index, ranges: self.ranges }
-    }
-}
+/// A result with its index, which is at least 1.
+pub type Found<T> = (T, i64);
 
 fn tombstone(key: &str) -> String {
     format!("{DELETED}{}", key.strip_prefix(ROOT).unwrap_or(key))
@@ -67,15 +52,14 @@ pub(crate) fn remove(draft: &mut Draft<'_>, key: String) {
 
 /// Reads one key, or all keys with this prefix.
 pub(crate) fn find(draft: &Draft<'_>, key: &str, is_prefix: bool) -> Result<Found<Vec<KeyValue>>> {
-    let ranges = vec![range(key, is_prefix)];
-    let value = draft.peek(&ranges[0])?;
+    let value = draft.peek(&range(key, is_prefix))?;
     let mut deletions = Vec::new();
     if is_prefix || value.is_empty() {
         deletions = draft.peek(&range(&tombstone(key), is_prefix))?;
         deletions.extend(draft.peek(&KeyRange::single(FLOOR))?);
     }
     let index = value.iter().chain(&deletions).map(|pair| pair.mod_revision).fold(1, i64::max);
-    Ok(Found { value, index, ranges })
+    Ok((value, index))
 }
 
 /// A transaction that replaces all tombstones by the floor. It also deletes `range`, which needs no tombstones then.

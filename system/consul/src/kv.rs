@@ -115,8 +115,8 @@ pub fn get_tree(draft: &mut Draft<'_>, prefix: &str) -> Result<Vec<Entry>> {
 
 /// Reads one entry, or all entries with a prefix, for a query.
 pub fn find(draft: &Draft<'_>, key: &str, is_prefix: bool) -> Result<Found<Vec<Entry>>> {
-    let found = keys::find(draft, &stored_key(key), is_prefix)?;
-    Ok(found.map(|pairs| pairs.iter().map(Entry::of).collect()))
+    let (pairs, index) = keys::find(draft, &stored_key(key), is_prefix)?;
+    Ok((pairs.iter().map(Entry::of).collect(), index))
 }
 
 /// The keys of sorted entries, each cut after the first separator that follows the prefix.
@@ -132,7 +132,13 @@ pub fn list_keys<'a>(entries: &'a [Entry], prefix: &str, separator: &str) -> Vec
 }
 
 /// Writes an entry. Returns false if the condition does not hold. A write that changes nothing keeps the `ModifyIndex`.
-pub fn put(draft: &mut Draft<'_>, key: &str, value: Bytes, flags: u64, mode: &Mode) -> Result<bool> {
+pub fn put(
+    draft: &mut Draft<'_>,
+    key: &str,
+    value: Bytes,
+    flags: u64,
+    mode: &Mode,
+) -> Result<bool> {
     check_key(key, false)?;
     if value.len() > MAX_VALUE_BYTES {
         return Err(Error::too_large("the value, in bytes,", value.len(), MAX_VALUE_BYTES));

@@ -89,10 +89,3 @@ impl Query {
 fn wrong(name: &str, value: &str, expected: &str) -> Error {
     Error::invalid(format!("the parameter {name} is {}: expected {expected}", quoted(value)))
 }
-
-/// Decodes the percent signs in the path of a URL.
-pub fn decode_path(path: &str) -> Result<String> {
-    let decoded = percent_encoding::percent_decode_str(path).decode_utf8();
-    let refusal = |_| Error::invalid(format!("the path {} is not UTF-8", quoted(path)));
-    Ok(decoded.map_err(refusal)?.into_owned())
-}

@@ -99,6 +99,7 @@ pub fn run_at(
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
     let service = Service::new(host.clone(), limits(&config), config.tokens.clone(), audit);
     let service = service.map_err(|error| ServeError::Start(error.to_string()))?;
+    service.consul.configure(&config.edge.consul);
     runtime.block_on(crate::member::corruption::before_serving(&service, config.corruption));
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();

@@ -34,7 +34,7 @@ pub async fn answer(
             certified: connection.identity.clone(),
         };
         let answer = crate::consul::answer(&front.service, &front.options.cors, client, request);
-        return answer.await.map(|body| ResponseBody::plain(tonic::body::Body::new(body)));
+        return ResponseBody::answer(answer.await, None, false);
     }
     let origin = allowed_origin(front, &request);
     let mut response = if request.method() == Method::OPTIONS {

@@ -271,6 +271,10 @@ fn write_front(page: &mut Page, service: &Service, connections: Connections) {
     page.counter("quorate_answers_surveyed_total", help, &service.surveys);
     let help = "How often calls that wait for a lock or an election were woken.";
     page.counter("quorate_line_wakes_total", help, &service.queue_wakes);
+    let help = "How often blocking queries of Consul's API began to wait.";
+    page.counter("quorate_consul_waits_total", help, &service.consul.waits);
+    let help = "How often a change woke a blocking query of Consul's API.";
+    page.counter("quorate_consul_wakes_total", help, &service.consul.wakes);
     let help =
         "How often the log of changes was read for watchers that are behind the newest events.";
     page.counter("quorate_watch_log_reads_total", help, service.host.feed().log_reads());

@@ -65,7 +65,7 @@ func (c config) flags() []string {
 		"--initial-cluster=" + c.NodeName + "=" + peer,
 		"--listen-consul-urls=" + local(c.Ports.HTTPS).String(),
 		"--consul-node-id=" + c.NodeID, "--consul-node-meta=" + strings.Join(meta, ","),
-		fmt.Sprintf("--allow-command-checks=%t", c.Scripts),
+		fmt.Sprintf("--enable-command-checks=%t", c.Scripts),
 	}
 }
 

@@ -5,7 +5,7 @@
 mod process;
 
 #[path = "../../../../system/cli/tests/all/support/ports.rs"]
-mod ports;
+pub mod ports;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -76,9 +76,19 @@ impl Cluster {
 
     /// Where Redis clients reach each member, as `host:port`: the system has chosen the ports, and the members log them.
     pub fn redis_endpoints(&self) -> Vec<String> {
+        self.chosen_for("--listen-redis-urls")
+    }
+
+    /// Three members with Consul's API and DNS.
+    pub fn with_consul() -> Cluster {
+        Cluster::start_with(&["--listen-consul-urls=http://127.0.0.1:0", "--listen-dns=127.0.0.1:0"])
+    }
+
+    /// The address of each member for a flag whose port is 0.
+    pub fn chosen_for(&self, flag: &str) -> Vec<String> {
         let found = |member: &Member| {
             let log = std::fs::read_to_string(&member.log).unwrap_or_default();
-            let (_, address) = log.split_once("(--listen-redis-urls): the system chose ")?;
+            let (_, address) = log.split_once(&format!("({flag}): the system chose "))?;
             let is_part = |c: &char| c.is_ascii_digit() || ".:".contains(*c);
             Some(address.chars().take_while(is_part).collect())
         };
@@ -246,7 +256,7 @@ fn server() -> (PathBuf, Vec<String>) {
 }
 
 /// The `quorate` binary under test.
-fn quorate() -> PathBuf {
+pub fn quorate() -> PathBuf {
     if let Some(named) = std::env::var_os("QUORATE_BIN") {
         return named.into();
     }

@@ -5,7 +5,7 @@
 //! the command line `etcdctl` (from Debian, and of the newest version where it was built), the official
 //! Go client with its concurrency, namespace and leasing packages, the npm package `etcd3`, and a few
 //! lines of Python that speak JSON. The Redis port meets redis-py's own tests, `redis-cli`, `redis-benchmark` and the npm packages
-//! `ioredis` and `redis`.
+//! `ioredis` and `redis`. Consul's API meets the tests of its Go client, npm `consul`, py-consul, Prometheus and HAProxy.
 //!
 //! The server is the `quorate` binary that `QUORATE_BIN` names (by default the newer of
 //! `target/debug/quorate` and `target/release/quorate`), or a real etcd with
@@ -13,6 +13,7 @@
 //! client that is not installed is skipped with a printed line, unless `QUORATE_FOREIGN_REQUIRE`
 //! names it.
 
+mod consul;
 mod crate_auth;
 mod crate_cluster;
 mod crate_kv;

@@ -33,7 +33,7 @@ fn install() -> Result<PathBuf, String> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("node");
     let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("node-client");
     std::fs::create_dir_all(&place).expect("a directory for the packages");
-    let files = ["package.json", "package-lock.json", "client.mjs", "redis.mjs"];
+    let files = ["package.json", "package-lock.json", "client.mjs", "redis.mjs", "consul.mjs"];
     for file in files {
         std::fs::copy(source.join(file), place.join(file)).expect("copy the program");
     }

@@ -31,7 +31,7 @@ fn has(tool: &str) -> bool {
 }
 
 /// Runs a program to its end. Returns whether it succeeded, and its outputs.
-fn run(mut command: Command) -> (bool, String, String) {
+pub fn run(mut command: Command) -> (bool, String, String) {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let output = finish(command, "");
     let (stdout, stderr) = texts(&output);
@@ -89,7 +89,7 @@ fn redis_py_passes_its_own_tests() {
 }
 
 /// The names in a list of tests, each after a prefix.
-fn names(list: &str, prefix: &str) -> Vec<String> {
+pub fn names(list: &str, prefix: &str) -> Vec<String> {
     let lines = list.lines().map(|line| line.split('#').next().unwrap_or_default());
     lines.flat_map(str::split_whitespace).map(|name| format!("{prefix}{name}")).collect()
 }

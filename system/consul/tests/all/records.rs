@@ -1,0 +1,142 @@
+//! Stored formats, events, transactions, and bodies that make no sense.
+
+use crate::Store;
+use quorate_base::Dice;
+use quorate_consul::fields::Fields;
+use quorate_consul::kv::{self, Mode};
+use quorate_consul::{Query, event, keys, registration, session, txn};
+use quorate_discovery::Probe;
+use serde_json::{Value, json};
+
+fn stored(store: &mut Store, key: &str) -> Vec<u8> {
+    store.run(|draft| Ok(draft.get(key.to_owned())?)).unwrap().unwrap().value.to_vec()
+}
+
+#[test]
+fn the_formats_stay() {
+    let mut store = Store::new();
+    let id = store.session(1, &json!({"name": "x", "ttl": "10s", "lock_delay": 2}), 0).unwrap();
+    store.run(|draft| kv::put(draft, "k", "v".into(), 258, &Mode::Acquire(id.clone()))).unwrap();
+    store.run(|draft| event::fire(draft, "e", &Query::parse("node=n"), b"p", 5)).unwrap();
+    let entry =
+        b"\x01\0\0\0\0\0\0\x01\x02\0\0\0\0\0\0\0\x01\x2400000000-0000-0000-0000-000000000001v";
+    assert_eq!(stored(&mut store, "/quorate/consul/kv/k"), entry);
+    let session = r#"{"node":"n1","lock_delay_ms":2000,"name":"x","deletes":false,"ttl":"10s","node_checks":["serfHealth"],"service_checks":[]}"#;
+    let event = r#"{"ID":"00000000-0000-0005-0000-000000000007","Name":"e","Payload":"cA==","NodeFilter":"n","ServiceFilter":"","TagFilter":"","Version":1,"LTime":2}"#;
+    for (key, json) in [(&*format!("session/{id}"), session), ("event/0000000000000002", event)] {
+        assert_eq!(
+            stored(&mut store, &format!("/quorate/consul/{key}")),
+            format!("\x01{json}").as_bytes()
+        );
+    }
+}
+
+#[test]
+fn foreign_values_are_plain_entries_and_no_other_records() {
+    let (mut store, mut dice, id) = (Store::new(), Dice::new(1), keys::uuid(1));
+    for _ in 0..500 {
+        let bytes: Vec<u8> = (0..dice.below(24)).map(|_| dice.below(3) as u8).collect();
+        let all = [kv::stored_key("k"), session::stored_key(&id), format!("{}1", keys::EVENT)];
+        let put = |draft: &mut quorate_store::Draft<'_>| {
+            all.iter().for_each(|key| draft.put(key.clone(), bytes.clone(), 0));
+            Ok(())
+        };
+        store.run(put).unwrap();
+        assert!(bytes.ends_with(&store.run(|draft| kv::get(draft, "k")).unwrap().unwrap().value));
+        assert_eq!(store.run(|draft| session::find(draft, "")).unwrap().0, []);
+        assert_eq!(store.run(|draft| event::list(draft, "", |_| true)).unwrap().0, []);
+    }
+}
+
+#[test]
+fn the_newest_events_are_kept_and_their_index_never_falls() {
+    let (mut store, mut last) = (Store::new(), 1);
+    for round in 0..300 {
+        let name = if round == 3 { "rare" } else { "common" };
+        store.run(|draft| event::fire(draft, name, &Query::default(), b"", round)).unwrap();
+        let (_, index) = store.run(|draft| event::list(draft, "rare", |_| true)).unwrap();
+        assert!(index >= last && (round != 3 || index > last), "{round}: {last}, {index}");
+        last = index;
+    }
+    let (events, index) = store.run(|draft| event::list(draft, "", |_| true)).unwrap();
+    assert_eq!((events.len(), index), (256, 301));
+    let query = Query::parse("node=^n&service=web&tag=v[12]");
+    let event = store.run(|draft| event::fire(draft, "e", &query, b"", 0)).unwrap();
+    let concerns = |node, service, tag: &str| event.concerns(node, &[(service, &[tag.to_owned()])]);
+    assert!(concerns("n1", "web", "v2"));
+    assert!(
+        !concerns("m1", "web", "v2") && !concerns("n1", "db", "v2") && !concerns("n1", "web", "v3")
+    );
+}
+
+#[test]
+fn a_transaction_names_each_failed_operation() {
+    let mut store = Store::new();
+    let mut run = |body: Value| store.run(|draft| txn::run(draft, &txn::parse(&body)?, "dc1"));
+    let entry = |verb, key, index: u64| json!({"KV": {"Verb": verb, "Key": key, "Index": index}});
+    let node = |verb, index: u64| json!({"Node": {"Verb": verb, "Node": {"Node": "x", "ModifyIndex": index}}});
+    let created = run(json!([entry("cas", "a", 0), node("cas", 0)])).unwrap();
+    assert_eq!(txn::response(created, 3)["Results"][1]["Node"]["CreateIndex"], 3);
+    let error = run(json!([
+        entry("check-index", "a", 3),
+        entry("check-index", "a", 2),
+        entry("check-not-exists", "a", 0),
+        entry("delete-cas", "a", 2),
+        entry("get", "b", 0),
+        entry("get-or-empty", "b", 0),
+        entry("unlock", "a", 0),
+        node("cas", 0),
+        node("delete-cas", 2),
+        node("delete-cas", 3),
+        node("get", 0),
+    ]));
+    let errors: Value = serde_json::from_str(&error.unwrap_err().message).unwrap();
+    let failed = errors["Errors"].as_array().unwrap().iter().map(|error| &error["OpIndex"]);
+    assert_eq!(json!(failed.collect::<Vec<_>>()), json!([1, 2, 3, 4, 6, 7, 8, 10]));
+    let rest =
+        run(json!([entry("set", "ab", 0), entry("delete-tree", "a", 0), entry("get-tree", "", 0)]));
+    assert_eq!(rest.unwrap().len(), 1, "only the result of the first operation");
+}
+
+#[test]
+fn the_fields_of_a_check_become_its_probe() {
+    let body = json!({"name": "web", "checks": [
+        {"grpc": "h:1/a.B", "grpc_use_tls": true, "interval": "1ms"},
+        {"HTTP": "http://h/", "Header": {"A": ["1", "2"]}, "Timeout": 2_000_000_000}, {},
+    ]});
+    let (_, checks) = registration::agent_service(Fields::of("", &body).unwrap(), "n1").unwrap();
+    let [grpc, http] = [&checks[0].definition, &checks[1].definition];
+    assert!(matches!(&grpc.probe, Probe::Grpc { service, tls: Some(_), .. } if service == "a.B"));
+    assert!(matches!(&http.probe, Probe::Http { headers, .. } if headers.len() == 2));
+    assert_eq!((checks.len(), grpc.interval_ms, http.timeout_ms), (2, 100, 2000));
+}
+
+fn random_json(dice: &mut Dice, depth: u32) -> Value {
+    let words = "KV Node Service Check Checks Verb Key Name ID TTL Address Port Definition HTTP Weights LockDelay set get 9h";
+    let word = |dice: &mut Dice| words.split(' ').nth(dice.below(19) as usize).unwrap();
+    match dice.below(if depth == 0 { 4 } else { 7 }) {
+        0 => [json!(null), json!(-1), json!(u64::MAX), json!(1e300), json!(80)]
+            [dice.below(5) as usize]
+            .clone(),
+        1..=3 => json!(word(dice)),
+        4 => (0..dice.below(3)).map(|_| random_json(dice, depth - 1)).collect(),
+        _ => (0..dice.below(12)).map(|_| (word(dice), random_json(dice, depth - 1))).collect(),
+    }
+}
+
+#[test]
+fn random_bodies_never_panic() {
+    let (mut store, mut dice, mut accepted) = (Store::new(), Dice::new(2), 0);
+    for number in 0..10_000 {
+        let body = random_json(&mut dice, 3);
+        let list = json!([body]);
+        let _ = store.prepare(|draft| txn::run(draft, &txn::parse(&list)?, "dc1"));
+        let Ok(fields) = Fields::of("the body", &body) else { continue };
+        let _ =
+            (registration::agent_service(fields, "n1"), registration::agent_check(fields, "n1"));
+        let _ = store.session(number, &body, 0);
+        accepted += u32::from(store.run(|draft| registration::register(draft, fields)).is_ok());
+        let _ = store.run(|draft| registration::deregister(draft, fields));
+    }
+    assert!(accepted > 10, "only {accepted} bodies were registrations");
+}
