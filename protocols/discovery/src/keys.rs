@@ -26,7 +26,7 @@ fn below(node: &str, kind: &str, id: &str) -> Bytes {
 
 /// The keys of a node, its instances and its checks.
 pub fn of_node(node: &str) -> KeyRange {
-    KeyRange::prefix(&below(node, "", ""))
+    KeyRange::prefix(below(node, "", ""))
 }
 
 /// The key of a node.

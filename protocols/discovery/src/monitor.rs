@@ -169,8 +169,8 @@ impl Monitor {
             state.stored = stored.clone();
             state.critical_since =
                 (stored.status == Status::Critical).then(|| state.critical_since.unwrap_or(now));
-            // Probes start again. A TTL check passes only with a heartbeat that this process has received.
-            if went_down && (ttl(stored).is_none() || state.observed.is_none()) {
+            // The service may have ended while the member was down. So probes start again, and TTLs end at once.
+            if went_down {
                 (state.observed, state.running, state.due) = (None, None, now);
             }
             self.checks.insert(stored.id.clone(), state);
@@ -185,7 +185,10 @@ impl Monitor {
         let mut attempts = Vec::new();
         for state in due {
             if let Some(ttl) = ttl(&state.stored) {
-                let output = format!("TTL expired: no heartbeat for {ttl:?}");
+                let output = match self.is_down {
+                    true => "no heartbeat since the member was down".to_owned(),
+                    false => format!("TTL expired: no heartbeat for {ttl:?}"),
+                };
                 state.observed = Some(Outcome { status: Status::Critical, detected: true, output });
                 state.due = Instant(u64::MAX);
             } else if self.running.len() < MAX_RUNNING_PROBES {

@@ -91,6 +91,8 @@ pub struct Config {
     pub client_threads: usize,
     /// The options of the client connections.
     pub edge: Edge,
+    /// The options of service discovery and DNS.
+    pub discovery: crate::discovery::DiscoveryOptions,
     /// Do not sync the log. Acknowledged writes can be lost; for tests that must detect that.
     pub unsafe_no_fsync: bool,
     /// Where spans of calls are sent, if anywhere.

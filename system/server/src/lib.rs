@@ -50,6 +50,7 @@ mod transact;
 pub use access::identity::PeerIdentity;
 pub use access::token::{JwtError, JwtKeys, TokenKind, TokenOptions};
 pub use config::{Config, Edge, ListenTls, MemberConfig, PeerTls, SelfSigned};
+pub use discovery::DiscoveryOptions;
 pub use front::gateway::transcode;
 pub use member::corruption::CorruptionChecks;
 pub use member::version::ETCD_VERSION;

@@ -3,6 +3,7 @@
 use crate::audit::Audit;
 use crate::backup::BackupService;
 use crate::config::Config;
+use crate::discovery;
 use crate::etcd::auth::AuthService;
 use crate::etcd::cluster::ClusterService;
 use crate::front::accept::Thread;
@@ -75,6 +76,7 @@ pub fn run_at(
     abort_on_panic();
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
     let clients = listen_for_clients(&config)?;
+    let dns = discovery::dns::bind(&config.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| ServeError::Start(error.to_string()))?;
@@ -97,7 +99,8 @@ pub fn run_at(
     };
     let start = |(options, every)| Audit::start(options, host.member_id(), every);
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
-    let service = Service::new(host.clone(), limits(&config), config.tokens.clone(), audit);
+    let (tokens, discovery) = (config.tokens.clone(), discovery::Shared::new(&config, &host));
+    let service = Service::new(host.clone(), limits(&config), tokens, audit, discovery);
     let service = service.map_err(|error| ServeError::Start(error.to_string()))?;
     runtime.block_on(crate::member::corruption::before_serving(&service, config.corruption));
     let (stopping, stopped) = watch::channel(false);
@@ -106,6 +109,7 @@ pub fn run_at(
     let health = HealthReporter::new();
     runtime.block_on(crate::member::ready::not_yet(&health));
     let servers = serve(&config, &service, clients, tls, &stopped, tracer.as_ref(), &health)?;
+    discovery::dns::start(&dns, &service, config.client_threads, &stopped)?;
     let ending = runtime.block_on(async {
         tokio::select! {
             () = &mut stop => Ok(()),
@@ -332,6 +336,7 @@ fn router(
         .add_service(placement.max_decoding_message_size(limit))
         .add_service(gossip.max_decoding_message_size(limit))
         .add_service(backup.max_decoding_message_size(limit))
+        .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);

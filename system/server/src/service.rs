@@ -99,6 +99,7 @@ impl Service {
         limits: Limits,
         tokens: TokenOptions,
         audit: Option<Audit>,
+        discovery: crate::discovery::Shared,
     ) -> std::io::Result<Arc<Service>> {
         let space = Space::new(host.clone(), limits.quota_bytes, limits.max_request_bytes);
         let budget = Budget::new(limits.max_answer_bytes, limits.answer_patience);
@@ -115,7 +116,7 @@ impl Service {
             events: Arc::default(),
             queue_wakes: Arc::default(),
             surveys: Arc::default(),
-            discovery: Arc::default(),
+            discovery: Arc::new(discovery),
             consul: Arc::default(),
             ids: Arc::default(),
             redis: strong::Shared::default(),

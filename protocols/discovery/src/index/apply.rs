@@ -218,7 +218,10 @@ impl Index {
             !old.as_ref().zip(new.as_ref()).is_some_and(|(old, new)| same(old, new))
         };
         let registration = differs(|old, new| old.instance == new.instance && old.node == new.node);
-        let checks = differs(|old, new| old.instance == new.instance && own(old).eq(own(new)));
+        let labels = differs(|Entry { instance: old, .. }, Entry { instance: new, .. }| {
+            old.service == new.service && old.tags == new.tags
+        });
+        let checks = labels || differs(|old, new| own(old).eq(own(new)));
         for entry in old.iter().chain(&new) {
             let service = entry.instance.service.to_ascii_lowercase();
             self.note_held(&service, step);
@@ -231,7 +234,7 @@ impl Index {
                 step.topics.insert(Topic::ServiceChecks(service));
             }
             // Consul's clients get the name and the tags of the service with each check.
-            for check in own(entry).filter(|_| registration) {
+            for check in own(entry).filter(|_| labels) {
                 step.topics.extend([None, Some(check.status)].map(Topic::Checks));
                 step.topics.insert(Topic::NodeChecks(key.0.clone()));
             }

@@ -5,6 +5,7 @@
 //! server takes over.
 
 mod build;
+mod discovery;
 mod edge;
 mod gates;
 mod logging;

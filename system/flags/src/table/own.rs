@@ -105,6 +105,44 @@ pub const FLAGS: &[Flag] = &[
          may be repeated.",
     ),
     works(
+        "listen-dns",
+        "",
+        Text,
+        "Where DNS clients ask for services, by UDP and TCP: addresses such as 127.0.0.1:8600, separated by commas.",
+    ),
+    works(
+        "dns-user",
+        "",
+        Text,
+        "The user with whose rights DNS reads the services while authentication is on. Without one, DNS then refuses.",
+    ),
+    works("datacenter", "dc1", Text, "The name of this cluster in DNS names and in Consul's API."),
+    works(
+        "node-address",
+        "",
+        Text,
+        "The address of services that register here without one; by default the host of --advertise-client-urls.",
+    ),
+    works(
+        "check-targets",
+        "self",
+        Text,
+        "What health checks may reach: self (this member's addresses and loopback) and networks such as 10.0.0.0/8, \
+         separated by commas; or none. Link-local addresses are never reached.",
+    ),
+    works(
+        "enable-command-checks",
+        "false",
+        Bool,
+        "Let health checks run programs. Whoever may register a service can then run any program as this member.",
+    ),
+    works(
+        "service-protection",
+        "30s",
+        Duration,
+        "How long the last known instances of a service are served when most of them vanish at once; 0s is never.",
+    ),
+    works(
         "zone",
         "",
         Text,

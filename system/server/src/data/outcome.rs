@@ -17,6 +17,9 @@ pub struct Expects {
 impl Expects {
     /// `None` for the calls of all other services.
     pub fn of(uri: &Uri) -> Option<Expects> {
+        if let Some(method) = uri.path().strip_prefix("/quorate.v1.Discovery/") {
+            return Some(Expects { writes: !matches!(method, "List" | "Resolve" | "Watch") });
+        }
         let method = uri.path().strip_prefix("/quorate.v1.Data/")?;
         Some(Expects { writes: !matches!(method, "Get" | "Scan" | "Watch" | "NewOperationId") })
     }

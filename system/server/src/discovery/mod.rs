@@ -1,12 +1,259 @@
-//! The catalogue of services.
+//! The catalogue of services: its index in memory, the health checks that this member runs, the native API and DNS.
+//!
+//! The rules are in [`quorate_discovery`]. `follow.rs` feeds the index and wakes `waiters.rs`. `checks.rs` runs the checks with
+//! `probe.rs`, and `members.rs` keeps the nodes of the members up to date. All of it starts when the catalogue has a key, or a
+//! client asks for it.
+
+pub mod api;
+mod checks;
+mod convert;
+pub mod dns;
+mod follow;
+mod members;
+mod probe;
+mod waiters;
 
 use crate::config::Config;
+use crate::errors;
+use crate::metrics::text::{Kind, Page};
 use crate::service::Service;
-use std::sync::Arc;
+use crate::transact::not_applied;
+use quorate_base::Instant;
+use quorate_discovery::{Error, Index, Monitor, Outcome, Policy, Topic};
+use quorate_host::Host;
+use quorate_host::stats::Counter;
+use quorate_store::{Caller, Draft};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, MutexGuard, RwLock};
+use std::time::Duration;
+use tokio::sync::{Notify, watch};
+use tonic::Status;
+pub use waiters::Subscription;
 
-/// The state that all requests share.
-#[derive(Default)]
-pub struct Shared {}
+/// How long a request waits for the index.
+const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The work in the background.
-pub async fn run(_service: &Arc<Service>, _config: &Config) {}
+/// The options of service discovery and DNS.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DiscoveryOptions {
+    /// Where DNS is served, by UDP and TCP.
+    pub listen_dns: Vec<SocketAddr>,
+    /// The user whose rights DNS has while authentication is on; empty for none.
+    pub dns_user: String,
+    /// The name of the datacenter, in lower case.
+    pub datacenter: String,
+    /// The address of this member's node.
+    pub node_address: String,
+    /// The IP addresses of this member.
+    pub own_addresses: Vec<IpAddr>,
+    /// The addresses that checks may reach.
+    pub check_targets: Policy,
+    /// Whether checks may run programs.
+    pub command_checks: bool,
+    /// How long vanished instances are served when most vanish at once.
+    pub protection: Duration,
+}
+
+impl DiscoveryOptions {
+    /// True for a text that can be one label of a DNS name.
+    pub fn is_label(text: &str) -> bool {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        (1..=63).contains(&text.len()) && text.bytes().all(is_plain)
+    }
+
+    /// True for an IP address or a host name.
+    pub fn is_address(text: &str) -> bool {
+        let host = text.strip_suffix('.').unwrap_or(text);
+        text.parse::<IpAddr>().is_ok() || host.len() <= 253 && host.split('.').all(Self::is_label)
+    }
+}
+
+/// The state that all requests share. Whoever needs both locks takes that of the index first.
+pub struct Shared {
+    options: DiscoveryOptions,
+    node: String,
+    origin: std::time::Instant,
+    index: RwLock<Index>,
+    monitor: Mutex<Monitor>,
+    /// The index has all changes up to this revision; 0 until it is loaded.
+    reached: watch::Sender<i64>,
+    /// Asks the follower to load the index, or to publish how far it is.
+    demand: Notify,
+    /// Tells the runner of checks that the monitor has changed.
+    checks_changed: Notify,
+    /// This member must be a node even if the catalogue is empty.
+    is_joining: AtomicBool,
+    waiters: Arc<waiters::Waiters>,
+    probes: Counter,
+    reports: Counter,
+    dns: dns::Counters,
+}
+
+impl Shared {
+    /// The state of a member whose index is not loaded yet.
+    pub fn new(config: &Config, host: &Host) -> Shared {
+        let node = members::node_name(&config.name);
+        Shared {
+            options: config.discovery.clone(),
+            origin: std::time::Instant::now(),
+            index: RwLock::default(),
+            monitor: Mutex::new(Monitor::new(&node, host.member_id())),
+            node,
+            reached: watch::Sender::new(0),
+            demand: Notify::new(),
+            checks_changed: Notify::new(),
+            is_joining: AtomicBool::new(!config.discovery.listen_dns.is_empty()),
+            waiters: Arc::default(),
+            probes: Counter::default(),
+            reports: Counter::default(),
+            dns: dns::Counters::default(),
+        }
+    }
+
+    /// The name of the datacenter.
+    pub fn datacenter(&self) -> &str {
+        &self.options.datacenter
+    }
+
+    /// The name of this member's node.
+    pub fn node_name(&self) -> &str {
+        &self.node
+    }
+
+    /// The address of this member's node.
+    pub fn node_address(&self) -> &str {
+        &self.options.node_address
+    }
+
+    fn now(&self) -> Instant {
+        Instant(0) + self.origin.elapsed()
+    }
+
+    fn monitor(&self) -> MutexGuard<'_, Monitor> {
+        self.monitor.lock().expect("no holder of this lock panics")
+    }
+
+    /// Reads the index, which is empty until it is [loaded](Shared::loaded). Changes wait meanwhile.
+    pub fn read<T>(&self, query: impl FnOnce(&Index) -> T) -> T {
+        query(&self.index.read().expect("no holder of this lock panics"))
+    }
+
+    /// Waits until the index is loaded. That needs a quorum once after the start, because an older state could have instances
+    /// that this member has already stopped serving.
+    pub async fn loaded(&self) -> Result<(), Status> {
+        self.reach(1).await
+    }
+
+    /// Waits until the index has all changes up to a revision that this member has applied.
+    pub async fn reach(&self, revision: i64) -> Result<(), Status> {
+        let mut reached = self.reached.subscribe();
+        if *reached.borrow() < revision {
+            self.demand.notify_one();
+            let done = tokio::time::timeout(PATIENCE, reached.wait_for(|at| *at >= revision));
+            let why = "quorate: this member has not caught up with the catalogue of services: try another";
+            done.await.map(drop).map_err(|_| Status::unavailable(why))?;
+        }
+        Ok(())
+    }
+
+    /// Follows the changes of a topic from now on.
+    pub fn subscribe(&self, topic: Topic) -> Subscription {
+        self.waiters.subscribe(topic)
+    }
+}
+
+/// For the blocking queries and the agent's checks of Consul's API.
+#[allow(dead_code)]
+impl Shared {
+    /// Waits until the result of a topic has changed after a revision. Cancel-safe.
+    pub async fn wait(&self, topic: &Topic, after: i64) {
+        let mut subscription = self.subscribe(topic.clone());
+        while self.read(|index| index.changed_at(topic)) <= after {
+            subscription.changed().await;
+        }
+    }
+
+    /// The revision of a topic for a client that has seen the revision `after`. A member that has restarted may have told it a
+    /// higher one than this member has for the same result.
+    pub fn index_for(&self, index: &Index, topic: &Topic, after: i64) -> i64 {
+        let is_past = after <= *self.reached.borrow();
+        index.changed_at(topic).max(if is_past { after } else { 0 })
+    }
+
+    /// The newest result of a check that this member runs. Its output may be newer than the stored one.
+    pub fn observed(&self, check: &str) -> Option<Outcome> {
+        self.monitor().observed(check).cloned()
+    }
+}
+
+/// The status for a refused change of the catalogue.
+pub fn refused(error: Error) -> Status {
+    let text = format!("quorate: {error}");
+    match error {
+        Error::Invalid(_) => Status::invalid_argument(text),
+        Error::NoNode(_) | Error::NoInstance(_) | Error::NoCheck(_) => Status::not_found(text),
+        Error::Read(error) => errors::unreadable(error),
+    }
+}
+
+impl Service {
+    /// Waits until the index has every change that was acknowledged before this call.
+    pub async fn sync_catalogue(&self) -> Result<(), Status> {
+        let revision = self.linearizable().await.map_err(not_applied)?.revision();
+        self.discovery.reach(revision).await.map_err(not_applied)
+    }
+
+    /// Commits a change of the catalogue as [`Service::transact`] does, and waits until the index has it.
+    pub async fn change_catalogue<T>(
+        &self,
+        caller: &Caller,
+        mut change: impl FnMut(&mut Draft<'_>) -> Result<T, Error>,
+    ) -> Result<(T, i64), Status> {
+        let (result, revision) =
+            self.transact(caller, |draft| change(draft).map_err(refused)).await?;
+        self.discovery.reach(revision).await?;
+        Ok((result, revision))
+    }
+}
+
+/// The work in the background; never returns.
+pub async fn run(service: &Arc<Service>) {
+    follow::until_used(service).await;
+    let work = async {
+        let mut reached = service.discovery.reached.subscribe();
+        let _ = reached.wait_for(|revision| *revision > 0).await.map(drop);
+        tokio::join!(checks::run(service), members::run(service))
+    };
+    tokio::join!(follow::run(service), work);
+}
+
+/// Writes the metrics of discovery and DNS, once the catalogue is in use.
+pub fn write_metrics(page: &mut Page, shared: &Shared) {
+    if *shared.reached.borrow() == 0 {
+        return;
+    }
+    let (instances, protected) =
+        shared.read(|index| (index.entries().count(), index.protected_services().count()));
+    let checks = shared.monitor().count();
+    let gauges = [
+        ("instances", "Service instances in the catalogue.", instances),
+        ("protected_services", "Services whose vanished instances are served.", protected),
+        ("checks", "Health checks that this member runs.", checks),
+        ("waiters", "Queries that wait for a change at this member.", shared.waiters.count()),
+    ];
+    for (name, help, value) in gauges {
+        page.single(&format!("quorate_discovery_{name}"), Kind::Gauge, help, value);
+    }
+    let counters = [
+        ("discovery_wakeups", "Waiting queries that a change has woken.", &shared.waiters.wakeups),
+        ("discovery_probes", "Probes of health checks that this member started.", &shared.probes),
+        ("discovery_reports", "Changes of health that this member proposed.", &shared.reports),
+        ("dns_responses", "DNS responses.", &shared.dns.responses),
+        ("dns_truncated", "DNS responses that left out records.", &shared.dns.truncated),
+        ("dns_errors", "DNS responses with an error other than NXDOMAIN.", &shared.dns.errors),
+    ];
+    for (name, help, counter) in counters {
+        page.counter(&format!("quorate_{name}_total"), help, counter);
+    }
+}

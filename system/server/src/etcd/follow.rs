@@ -79,6 +79,12 @@ impl Follow {
         *end = until.max(*end);
     }
 
+    /// The newest revision, if the follower has received all changes up to it.
+    pub fn caught_up(&mut self) -> Option<i64> {
+        self.take_changes(self.service.view().revision());
+        self.behind.is_empty().then_some(self.seen)
+    }
+
     /// Waits for the next changes. Cancel-safe.
     ///
     /// # Errors

@@ -110,6 +110,12 @@ impl Members {
         Ok(Keeper { channel, url: (*url).to_owned(), advice })
     }
 
+    /// The member with this id; `None` if the call cannot be passed on to it.
+    pub fn member(&self, service: &Service, id: u64, known: &Known) -> Option<Keeper> {
+        let keeper = self.one_of(service, "", &[id], known).ok()?;
+        Some(Keeper { advice: "only that member can serve the call".to_owned(), ..keeper })
+    }
+
     fn channel(&self, url: &str) -> Result<Channel, String> {
         let mut channels = self.channels.lock().expect("no holder of this lock panics");
         if let Some(channel) = channels.get(url) {

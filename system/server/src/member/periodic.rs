@@ -70,7 +70,7 @@ pub async fn run(
     let rebalance = crate::keyspace::rebalance::watch_over(service);
     let users = crate::access::users::keep_confirmed(service);
     let state = async { tokio::join!(space, compact, compare, downgrade) };
-    let discovery = crate::discovery::run(service, config);
+    let discovery = crate::discovery::run(service);
     let consul = crate::consul::run(service, config);
     let services = async { tokio::join!(redis, discovery, consul) };
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);

@@ -83,6 +83,7 @@ impl Metrics {
         self.write_calls(&mut page);
         write_front(&mut page, service, connections);
         keyspaces::write(&mut page, service, keyspaces);
+        crate::discovery::write_metrics(&mut page, &service.discovery);
         process::write(&mut page);
         page.finish()
     }

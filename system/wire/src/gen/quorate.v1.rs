@@ -5464,42 +5464,308 @@ pub mod config_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryRegisterRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryRegisterResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryDeregisterRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryDeregisterResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryUpdateCheckRequest {}
-/// A response.
+/// What a health check does. In each number, 0 stands for the default.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct HealthCheckDefinition {
+    /// Unique on the node. By default "service:" and the id of the instance, and ":" and a number if there are several checks.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// What to probe: "<http://HOST:PORT/PATH"> or "<https://...",> "tcp://HOST:PORT", "grpc://HOST:PORT\[/SERVICE\]" or "grpcs://...".
+    /// A check has exactly one of `target`, `ttl_ms` and `command`.
+    #[prost(string, tag = "2")]
+    pub target: ::prost::alloc::string::String,
+    /// The check is critical when no heartbeat came for this time; at least 100.
+    #[prost(uint64, tag = "3")]
+    pub ttl_ms: u64,
+    /// A program with its arguments, if the member allows commands. Exit code 0 passes, 1 warns.
+    #[prost(string, repeated, tag = "4")]
+    pub command: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The time between two probes; 500 by default, at least 100.
+    #[prost(uint64, tag = "5")]
+    pub interval_ms: u64,
+    /// The time that a probe may take; 1000 by default, at most 300000.
+    #[prost(uint64, tag = "6")]
+    pub timeout_ms: u64,
+    /// Successes in a row after which the check passes; 1 by default.
+    #[prost(uint32, tag = "7")]
+    pub successes_before_passing: u32,
+    /// Failures in a row after which the check is critical; 1 by default.
+    #[prost(uint32, tag = "8")]
+    pub failures_before_critical: u32,
+    /// The instance is deregistered when the check was critical for this time; never by default.
+    #[prost(uint64, tag = "9")]
+    pub deregister_after_ms: u64,
+    /// Accept any certificate of the target.
+    #[prost(bool, tag = "10")]
+    pub tls_skip_verify: bool,
+    /// Headers of an HTTP request.
+    #[prost(map = "string, string", tag = "11")]
+    pub headers: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    /// The status until the first result; critical by default.
+    #[prost(enumeration = "HealthStatus", tag = "12")]
+    pub initial_status: i32,
+}
+/// The state of a health check.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HealthCheckState {
+    /// The id of the check.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The status.
+    #[prost(enumeration = "HealthStatus", tag = "2")]
+    pub status: i32,
+    /// The output at the last change of the status. It comes from the target and may contain any text.
+    #[prost(string, tag = "3")]
+    pub output: ::prost::alloc::string::String,
+}
+/// An instance of a service.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ServiceInstance {
+    /// The name of the service.
+    #[prost(string, tag = "1")]
+    pub service: ::prost::alloc::string::String,
+    /// The id, which is unique on the node.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// The name of the node.
+    #[prost(string, tag = "3")]
+    pub node: ::prost::alloc::string::String,
+    /// The IP address or host name: that of the instance, or else that of its node.
+    #[prost(string, tag = "4")]
+    pub address: ::prost::alloc::string::String,
+    /// The port.
+    #[prost(uint32, tag = "5")]
+    pub port: u32,
+    /// The tags.
+    #[prost(string, repeated, tag = "6")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The labels.
+    #[prost(map = "string, string", tag = "7")]
+    pub meta: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    /// The weight for the current status.
+    #[prost(uint32, tag = "8")]
+    pub weight: u32,
+    /// The worst status of the checks.
+    #[prost(enumeration = "HealthStatus", tag = "9")]
+    pub status: i32,
+    /// The checks of the node and of the instance.
+    #[prost(message, repeated, tag = "10")]
+    pub checks: ::prost::alloc::vec::Vec<HealthCheckState>,
+    /// True if the instance has vanished together with most others. It is shown as it was last known.
+    #[prost(bool, tag = "11")]
+    pub vanished: bool,
+}
+/// An instance to register.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryRegisterRequest {
+    /// The name of the service: letters, digits, "-" and "_", at most 63. Queries ignore its case.
+    #[prost(string, tag = "1")]
+    pub service: ::prost::alloc::string::String,
+    /// The id of the instance. By default the service, "-" and the port, with the address between them if it is set.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// An IP address or a host name; by default the address of the member.
+    #[prost(string, tag = "3")]
+    pub address: ::prost::alloc::string::String,
+    /// The port, at most 65535.
+    #[prost(uint32, tag = "4")]
+    pub port: u32,
+    /// Tags, by which queries select instances.
+    #[prost(string, repeated, tag = "5")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// Labels.
+    #[prost(map = "string, string", tag = "6")]
+    pub meta: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
+    /// The weight in SRV records; 1 by default, at most 65535.
+    #[prost(uint32, tag = "7")]
+    pub weight: u32,
+    /// The checks, at most 32. An instance without checks is healthy while its member is up.
+    #[prost(message, repeated, tag = "8")]
+    pub checks: ::prost::alloc::vec::Vec<HealthCheckDefinition>,
+    /// A lease of the default keyspace, whose end removes the instance; 0 for none.
+    #[prost(int64, tag = "9")]
+    pub lease: i64,
+}
+/// The instance is registered.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryRegisterResponse {
+    /// The revision of the registration.
+    #[prost(int64, tag = "1")]
+    pub revision: i64,
+    /// The instance. New checks have not run yet.
+    #[prost(message, optional, tag = "2")]
+    pub instance: ::core::option::Option<ServiceInstance>,
+}
+/// An instance to remove.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiscoveryDeregisterRequest {
+    /// The id of the instance, or the name of a service that has only one.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The node; needed only if several nodes have the id.
+    #[prost(string, tag = "2")]
+    pub node: ::prost::alloc::string::String,
+}
+/// The instance is removed.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryDeregisterResponse {
+    /// The revision of the removal.
+    #[prost(int64, tag = "1")]
+    pub revision: i64,
+    /// The instance as it was.
+    #[prost(message, optional, tag = "2")]
+    pub instance: ::core::option::Option<ServiceInstance>,
+}
+/// A heartbeat.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiscoveryUpdateCheckRequest {
+    /// The id of the instance, or the name of a service that has only one.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The node; needed only if several nodes have the id.
+    #[prost(string, tag = "2")]
+    pub node: ::prost::alloc::string::String,
+    /// The id of the check; needed only if the instance has several TTL checks.
+    #[prost(string, tag = "3")]
+    pub check: ::prost::alloc::string::String,
+    /// The status; passing by default.
+    #[prost(enumeration = "HealthStatus", tag = "4")]
+    pub status: i32,
+    /// A text for people. It is stored only when the status changes.
+    #[prost(string, tag = "5")]
+    pub output: ::prost::alloc::string::String,
+}
+/// The heartbeat has arrived. If it changed the status, the change is committed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DiscoveryUpdateCheckResponse {}
-/// A request.
+/// A request for all services.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryListRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryListResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryResolveRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryResolveResponse {}
-/// A request.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryWatchRequest {}
-/// A response.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct DiscoveryWatchResponse {}
+pub struct DiscoveryListRequest {
+    /// Answer from this member's state, which needs no quorum and may be old.
+    #[prost(bool, tag = "1")]
+    pub local: bool,
+}
+/// A service with the numbers of its instances.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceSummary {
+    /// The name.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The tags of all instances.
+    #[prost(string, repeated, tag = "2")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The number of instances that pass.
+    #[prost(uint32, tag = "3")]
+    pub passing: u32,
+    /// The number of instances that warn.
+    #[prost(uint32, tag = "4")]
+    pub warning: u32,
+    /// The number of instances that are critical.
+    #[prost(uint32, tag = "5")]
+    pub critical: u32,
+    /// True while vanished instances of the service are served.
+    #[prost(bool, tag = "6")]
+    pub protected: bool,
+}
+/// All services.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryListResponse {
+    /// The revision at which the catalogue last changed.
+    #[prost(int64, tag = "1")]
+    pub revision: i64,
+    /// The services, by name.
+    #[prost(message, repeated, tag = "2")]
+    pub services: ::prost::alloc::vec::Vec<ServiceSummary>,
+}
+/// A query for the instances of a service.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiscoveryResolveRequest {
+    /// The name of the service.
+    #[prost(string, tag = "1")]
+    pub service: ::prost::alloc::string::String,
+    /// Only the instances with this tag; empty for all.
+    #[prost(string, tag = "2")]
+    pub tag: ::prost::alloc::string::String,
+    /// Return all registered instances as they are, the critical ones too. Otherwise the answer has what DNS serves.
+    #[prost(bool, tag = "3")]
+    pub all: bool,
+    /// Answer from this member's state, which needs no quorum and may be old.
+    #[prost(bool, tag = "4")]
+    pub local: bool,
+}
+/// The instances of a service.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryResolveResponse {
+    /// The revision at which this result last changed; at least 1.
+    #[prost(int64, tag = "1")]
+    pub revision: i64,
+    /// The instances; none for an unknown service.
+    #[prost(message, repeated, tag = "2")]
+    pub instances: ::prost::alloc::vec::Vec<ServiceInstance>,
+    /// True if most instances have vanished at once, and the answer has the last known set.
+    #[prost(bool, tag = "3")]
+    pub protected: bool,
+}
+/// A query to follow.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DiscoveryWatchRequest {
+    /// The query. Unless it is local, the stream ends when the member has no leader for three election timeouts.
+    #[prost(message, optional, tag = "1")]
+    pub query: ::core::option::Option<DiscoveryResolveRequest>,
+}
+/// The newest result of the query.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DiscoveryWatchResponse {
+    /// The result.
+    #[prost(message, optional, tag = "1")]
+    pub result: ::core::option::Option<DiscoveryResolveResponse>,
+}
+/// The state of a check or of an instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum HealthStatus {
+    /// Not set.
+    Unspecified = 0,
+    /// Healthy.
+    Passing = 1,
+    /// Still served.
+    Warning = 2,
+    /// Not served.
+    Critical = 3,
+}
+impl HealthStatus {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "HEALTH_STATUS_UNSPECIFIED",
+            Self::Passing => "HEALTH_STATUS_PASSING",
+            Self::Warning => "HEALTH_STATUS_WARNING",
+            Self::Critical => "HEALTH_STATUS_CRITICAL",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "HEALTH_STATUS_UNSPECIFIED" => Some(Self::Unspecified),
+            "HEALTH_STATUS_PASSING" => Some(Self::Passing),
+            "HEALTH_STATUS_WARNING" => Some(Self::Warning),
+            "HEALTH_STATUS_CRITICAL" => Some(Self::Critical),
+            _ => None,
+        }
+    }
+}
 /// Generated client implementations.
 pub mod discovery_client {
     #![allow(
@@ -5511,7 +5777,9 @@ pub mod discovery_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Discovery.
+    /// Service discovery. The records are keys under "/quorate/services/" in the default keyspace. With authentication, queries
+    /// need the right to read that prefix, and changes also the right to write it. A failed call has a `Failure` in its details,
+    /// which says whether the call was applied.
     #[derive(Debug, Clone)]
     pub struct DiscoveryClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -5581,7 +5849,9 @@ pub mod discovery_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Register.
+        /// Registers an instance at the member that receives the call. That member runs the checks. The call replaces an instance
+        /// with the same id on that member. It also replaces one with the same id, service, address and port on another member, so
+        /// it may be repeated at any member.
         pub async fn register(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryRegisterRequest>,
@@ -5606,7 +5876,7 @@ pub mod discovery_client {
                 .insert(GrpcMethod::new("quorate.v1.Discovery", "Register"));
             self.inner.unary(req, path, codec).await
         }
-        /// Deregister.
+        /// Removes an instance with its checks.
         pub async fn deregister(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryDeregisterRequest>,
@@ -5631,7 +5901,7 @@ pub mod discovery_client {
                 .insert(GrpcMethod::new("quorate.v1.Discovery", "Deregister"));
             self.inner.unary(req, path, codec).await
         }
-        /// UpdateCheck.
+        /// Sends a heartbeat to a TTL check. Any member passes it on to the member that runs the check.
         pub async fn update_check(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryUpdateCheckRequest>,
@@ -5656,7 +5926,7 @@ pub mod discovery_client {
                 .insert(GrpcMethod::new("quorate.v1.Discovery", "UpdateCheck"));
             self.inner.unary(req, path, codec).await
         }
-        /// List.
+        /// Lists the services.
         pub async fn list(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryListRequest>,
@@ -5680,7 +5950,7 @@ pub mod discovery_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Discovery", "List"));
             self.inner.unary(req, path, codec).await
         }
-        /// Resolve.
+        /// Returns the instances of a service.
         pub async fn resolve(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryResolveRequest>,
@@ -5705,7 +5975,7 @@ pub mod discovery_client {
                 .insert(GrpcMethod::new("quorate.v1.Discovery", "Resolve"));
             self.inner.unary(req, path, codec).await
         }
-        /// Watch.
+        /// Returns the instances of a service, and again after each change. A slow reader gets the newest state only.
         pub async fn watch(
             &mut self,
             request: impl tonic::IntoRequest<super::DiscoveryWatchRequest>,
@@ -5745,7 +6015,9 @@ pub mod discovery_server {
     /// Generated trait containing gRPC methods that should be implemented for use with DiscoveryServer.
     #[async_trait]
     pub trait Discovery: std::marker::Send + std::marker::Sync + 'static {
-        /// Register.
+        /// Registers an instance at the member that receives the call. That member runs the checks. The call replaces an instance
+        /// with the same id on that member. It also replaces one with the same id, service, address and port on another member, so
+        /// it may be repeated at any member.
         async fn register(
             &self,
             request: tonic::Request<super::DiscoveryRegisterRequest>,
@@ -5753,7 +6025,7 @@ pub mod discovery_server {
             tonic::Response<super::DiscoveryRegisterResponse>,
             tonic::Status,
         >;
-        /// Deregister.
+        /// Removes an instance with its checks.
         async fn deregister(
             &self,
             request: tonic::Request<super::DiscoveryDeregisterRequest>,
@@ -5761,7 +6033,7 @@ pub mod discovery_server {
             tonic::Response<super::DiscoveryDeregisterResponse>,
             tonic::Status,
         >;
-        /// UpdateCheck.
+        /// Sends a heartbeat to a TTL check. Any member passes it on to the member that runs the check.
         async fn update_check(
             &self,
             request: tonic::Request<super::DiscoveryUpdateCheckRequest>,
@@ -5769,7 +6041,7 @@ pub mod discovery_server {
             tonic::Response<super::DiscoveryUpdateCheckResponse>,
             tonic::Status,
         >;
-        /// List.
+        /// Lists the services.
         async fn list(
             &self,
             request: tonic::Request<super::DiscoveryListRequest>,
@@ -5777,7 +6049,7 @@ pub mod discovery_server {
             tonic::Response<super::DiscoveryListResponse>,
             tonic::Status,
         >;
-        /// Resolve.
+        /// Returns the instances of a service.
         async fn resolve(
             &self,
             request: tonic::Request<super::DiscoveryResolveRequest>,
@@ -5791,13 +6063,15 @@ pub mod discovery_server {
             >
             + std::marker::Send
             + 'static;
-        /// Watch.
+        /// Returns the instances of a service, and again after each change. A slow reader gets the newest state only.
         async fn watch(
             &self,
             request: tonic::Request<super::DiscoveryWatchRequest>,
         ) -> std::result::Result<tonic::Response<Self::WatchStream>, tonic::Status>;
     }
-    /// Discovery.
+    /// Service discovery. The records are keys under "/quorate/services/" in the default keyspace. With authentication, queries
+    /// need the right to read that prefix, and changes also the right to write it. A failed call has a `Failure` in its details,
+    /// which says whether the call was applied.
     #[derive(Debug)]
     pub struct DiscoveryServer<T> {
         inner: Arc<T>,

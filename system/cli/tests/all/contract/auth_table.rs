@@ -350,6 +350,9 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::GossipSuspicion => gossip.suspicion(GossipSuspicionRequest {}).await.map(drop),
         Rpc::GossipAvoid => gossip.avoid(GossipAvoidRequest {}).await.map(drop),
         Rpc::BackupSave => first(backup.save(BackupSaveRequest { keyspace: 99 }).await).await,
+        _ if rpc.path().starts_with("/quorate.v1.Discovery/") => {
+            crate::services::discovery::call(client, rpc).await
+        }
         other => data(client, other).await,
     }
 }

@@ -1,0 +1,169 @@
+//! Serves DNS by UDP and TCP, on threads of its own. A query reads the index in memory, and never waits for another member.
+
+use super::DiscoveryOptions;
+use crate::front::listen::cannot_listen;
+use crate::serve_error::ServeError;
+use crate::service::Service;
+use bytes::Bytes;
+use quorate_base::Dice;
+use quorate_discovery::keys;
+use quorate_dns::{Code, MAX_QUERY_BYTES, Transport, Zone};
+use quorate_host::stats::Counter;
+use quorate_store::touch::{Right, Span};
+use quorate_store::{Caller, User};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::sync::{Semaphore, watch};
+
+/// The most TCP connections. Further ones are closed at once.
+const MAX_CONNECTIONS: usize = 1024;
+/// The time that a TCP client has for sending a query and reading its response.
+const IDLE: Duration = Duration::from_secs(10);
+/// The most datagrams that are answered before the rights are checked again and other tasks get a turn.
+const BATCH: usize = 64;
+/// The pause after a socket has failed, for instance because the process has too many open files.
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// The counters for metrics.
+#[derive(Default)]
+pub struct Counters {
+    pub responses: Counter,
+    pub truncated: Counter,
+    pub errors: Counter,
+}
+
+/// The sockets of one address.
+pub struct Sockets(std::net::UdpSocket, std::net::TcpListener);
+
+/// Binds all addresses of `--listen-dns`.
+pub fn bind(options: &DiscoveryOptions) -> Result<Vec<Sockets>, ServeError> {
+    let bind = |address| {
+        let udp = std::net::UdpSocket::bind(address)?;
+        let tcp = std::net::TcpListener::bind(udp.local_addr()?)?;
+        udp.set_nonblocking(true)?;
+        tcp.set_nonblocking(true)?;
+        Ok(Sockets(udp, tcp))
+    };
+    let failed = |address: String, error: io::Error| {
+        ServeError::Start(cannot_listen(&address, "--listen-dns", &error))
+    };
+    let all = options.listen_dns.iter();
+    all.map(|address| bind(address).map_err(|error| failed(address.to_string(), error))).collect()
+}
+
+/// Starts threads that each serve all sockets until the member stops.
+pub fn start(
+    sockets: &[Sockets],
+    service: &Arc<Service>,
+    threads: usize,
+    stopped: &watch::Receiver<bool>,
+) -> Result<(), ServeError> {
+    let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    let start = |number| -> io::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        for Sockets(udp, tcp) in sockets {
+            let _context = runtime.enter();
+            runtime.spawn(datagrams(UdpSocket::from_std(udp.try_clone()?)?, service.clone()));
+            let listener = TcpListener::from_std(tcp.try_clone()?)?;
+            runtime.spawn(accept(listener, service.clone(), connections.clone()));
+        }
+        let mut stopped = stopped.clone();
+        let run = move || drop(runtime.block_on(stopped.wait_for(|stopped| *stopped)));
+        std::thread::Builder::new().name(format!("client-dns-{number}")).spawn(run).map(drop)
+    };
+    let threads = if sockets.is_empty() { 0 } else { threads.max(1) };
+    (0..threads).try_for_each(start).map_err(|error| ServeError::Start(error.to_string()))
+}
+
+/// Whether DNS may read the catalogue now. A query has no credentials, so it gets the rights of `--dns-user`.
+fn access(service: &Service) -> Result<(), Code> {
+    let shared = &service.discovery;
+    if *shared.reached.borrow() == 0 || service.host.is_quarantined() {
+        return Err(Code::ServerFailure);
+    }
+    let view = service.view();
+    let auth = view.auth();
+    if !auth.enabled() {
+        return Ok(());
+    }
+    let user = User::Named(Bytes::copy_from_slice(shared.options.dns_user.as_bytes()));
+    let caller = Caller { user, auth_revision: auth.revision(), fences: Vec::new() };
+    let all = keys::all();
+    auth.check_range_in(&caller, 0, Span::from(&all), Right::Read).map_err(|_| Code::Refused)
+}
+
+struct Responder {
+    service: Arc<Service>,
+    dice: Dice,
+    response: Vec<u8>,
+}
+
+impl Responder {
+    fn new(service: Arc<Service>) -> Responder {
+        let dice = Dice::new(service.host.random_lease_id() as u64);
+        Responder { service, dice, response: Vec::new() }
+    }
+
+    fn respond(&mut self, query: &[u8], by: Transport, access: Result<(), Code>) -> Option<&[u8]> {
+        let shared = &self.service.discovery;
+        let summary = shared.read(|index| {
+            let zone = Zone { datacenter: shared.datacenter(), index: access.map(|()| index) };
+            quorate_dns::respond(query, by, &zone, &mut self.dice, &mut self.response)
+        })?;
+        shared.dns.responses.count();
+        if summary.truncated {
+            shared.dns.truncated.count();
+        }
+        if !matches!(summary.code, Code::NoError | Code::NameError) {
+            shared.dns.errors.count();
+        }
+        Some(&self.response)
+    }
+}
+
+async fn datagrams(socket: UdpSocket, service: Arc<Service>) {
+    let (mut responder, mut query) = (Responder::new(service), vec![0; MAX_QUERY_BYTES]);
+    while socket.readable().await.is_ok() {
+        let access = access(&responder.service);
+        for _ in 0..BATCH {
+            let Ok((length, client)) = socket.try_recv_from(&mut query) else { break };
+            if let Some(response) = responder.respond(&query[..length], Transport::Udp, access) {
+                // A client repeats a query whose response is lost.
+                let _ = socket.send_to(response, client).await;
+            }
+        }
+        tokio::task::coop::consume_budget().await;
+    }
+}
+
+async fn accept(listener: TcpListener, service: Arc<Service>, connections: Arc<Semaphore>) {
+    loop {
+        let Ok((mut stream, _)) = listener.accept().await else {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        };
+        let Ok(permit) = connections.clone().try_acquire_owned() else { continue };
+        let mut responder = Responder::new(service.clone());
+        tokio::spawn(async move {
+            let _ = stream.set_nodelay(true);
+            while let Ok(Ok(())) =
+                tokio::time::timeout(IDLE, exchange(&mut stream, &mut responder)).await
+            {
+            }
+            drop(permit);
+        });
+    }
+}
+
+/// Answers one query of a connection. Each message follows its length (RFC 1035, section 4.2.2).
+async fn exchange(stream: &mut TcpStream, responder: &mut Responder) -> io::Result<()> {
+    let mut query = vec![0; stream.read_u16().await?.into()];
+    stream.read_exact(&mut query).await?;
+    let access = access(&responder.service);
+    let response = responder.respond(&query, Transport::Tcp, access);
+    let response = response.ok_or(io::ErrorKind::InvalidData)?;
+    stream.write_all(&[&(response.len() as u16).to_be_bytes(), response].concat()).await
+}
