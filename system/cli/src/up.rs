@@ -111,7 +111,8 @@ fn introduction(cluster: &ClusterFile, path: &Path, took: Duration, missing: usi
     for member in &cluster.members {
         let redis = member.redis.as_ref().map_or_else(String::new, |url| format!("  {url}"));
         let consul = member.consul.as_ref().zip(member.dns.as_ref());
-        let consul = consul.map_or_else(String::new, |(url, dns)| format!("  consul {url}  dns {dns}"));
+        let consul =
+            consul.map_or_else(String::new, |(url, dns)| format!("  consul {url}  dns {dns}"));
         text.push_str(&format!(
             "  {}  {}{redis}{consul}  log {}\n",
             member.name,

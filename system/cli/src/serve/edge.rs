@@ -80,7 +80,12 @@ fn suites(settings: &Settings) -> Result<CipherSuites, FlagError> {
 
 /// The TLS settings of client URLs, if any of them uses TLS.
 fn client_tls(settings: &Settings) -> Result<Option<ListenTls>, FlagError> {
-    let lists = ["listen-client-urls", "listen-client-http-urls", "listen-metrics-urls", "listen-consul-urls"];
+    let lists = [
+        "listen-client-urls",
+        "listen-client-http-urls",
+        "listen-metrics-urls",
+        "listen-consul-urls",
+    ];
     let urls = lists.iter().flat_map(|list| settings.urls(list));
     let urls: Vec<String> = urls.chain(redis_urls(settings)).collect();
     let Some(secure) = urls.iter().find(|url| value::is_secure(url)) else {

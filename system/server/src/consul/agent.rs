@@ -51,7 +51,14 @@ pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
             Err(_) => &["lan", "wan"],
         };
         let tagged_addresses = purposes.iter().map(|it| ((*it).into(), address.into())).collect();
-        let node = Node { name: name.into(), address: address.into(), id, meta, tagged_addresses, ..Node::default() };
+        let node = Node {
+            name: name.into(),
+            address: address.into(),
+            id,
+            meta,
+            tagged_addresses,
+            ..Node::default()
+        };
         let instance = Instance {
             node: name.into(),
             id: OWN_SERVICE.into(),
@@ -66,7 +73,8 @@ pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
         service.change_catalogue(&service.host.myself(), put).await.map(drop)
     };
     let registered = service.consul.registered.get_or_try_init(|| without_notes(register()));
-    let timeout = |_| tonic::Status::unavailable("this member is not in the catalog yet: it needs a quorum");
+    let timeout =
+        |_| tonic::Status::unavailable("this member is not in the catalog yet: it needs a quorum");
     let registered = tokio::time::timeout(REGISTRATION_PATIENCE, registered).await;
     registered.map_err(timeout).flatten().map(drop).map_err(|status| not_applied(status).into())
 }
@@ -104,7 +112,8 @@ impl Call<'_> {
 
     pub(super) fn list_members(&self) -> Answer {
         self.require_user()?;
-        let (filter, members) = (Filter::parse(self.query.text("filter"))?, self.service.host.members());
+        let (filter, members) =
+            (Filter::parse(self.query.text("filter"))?, self.service.host.members());
         Ok(self.json(&filter.select(members.iter().map(|member| self.member(member)))?))
     }
 
@@ -126,14 +135,19 @@ impl Call<'_> {
     pub(super) async fn read_catalogue(&self, read: Read) -> Answer {
         let discovery = &self.service.discovery;
         let observed = |id: &str| discovery.observed(id);
-        let agent = Agent { node: discovery.node_name(), datacenter: discovery.datacenter(), observed: &observed };
+        let agent = Agent {
+            node: discovery.node_name(),
+            datacenter: discovery.datacenter(),
+            observed: &observed,
+        };
         let request = Request::new(read, &self.route.name, &self.query, agent)?;
         if !self.query.is_stale()? {
             register_node(self.service).await?;
         }
         let topic = request.topic();
         self.read(Source::Catalogue(topic.clone()), |_| {
-            let (answer, index) = discovery.read(|index| (request.answer(index), index.changed_at(&topic)));
+            let (answer, index) =
+                discovery.read(|index| (request.answer(index), index.changed_at(&topic)));
             let answer = answer?;
             let mut reply = match answer.body {
                 Value::String(text) => Reply::text(text),
@@ -148,7 +162,10 @@ impl Call<'_> {
     }
 
     /// Applies a body of `/v1/catalog` to the node that it names.
-    pub(super) async fn change_node(&self, change: fn(&mut Draft<'_>, Fields<'_>) -> Result<(), Error>) -> Answer {
+    pub(super) async fn change_node(
+        &self,
+        change: fn(&mut Draft<'_>, Fields<'_>) -> Result<(), Error>,
+    ) -> Answer {
         let body = fields::parse(&self.body)?;
         let fields = Fields::of("the body", &body)?;
         self.check_datacenter(&fields.text("Datacenter")?)?;
@@ -164,20 +181,28 @@ impl Call<'_> {
         Ok(Reply::empty())
     }
 
-    async fn change_own_node(&self, change: AgentChange, caller: &Caller, node: &str) -> Result<(), Failed> {
+    async fn change_own_node(
+        &self,
+        change: AgentChange,
+        caller: &Caller,
+        node: &str,
+    ) -> Result<(), Failed> {
         let (service, id) = (self.service, self.route.name.as_str());
         match change {
             AgentChange::RegisterService => {
                 let body = fields::parse(&self.body)?;
-                let (instance, checks) = registration::agent_service(Fields::of("the body", &body)?, node)?;
+                let (instance, checks) =
+                    registration::agent_service(Fields::of("the body", &body)?, node)?;
                 let replaces = self.query.flag("replace-existing-checks")?;
-                service.register_here(caller, instance, checks, 0, replaces).await?;
+                service.register_here(caller, instance, checks, 0, replaces, |_| Ok(())).await?;
             }
             AgentChange::RegisterCheck => {
                 let body = fields::parse(&self.body)?;
                 let check = registration::agent_check(Fields::of("the body", &body)?, node)?;
                 service.admit_checks(std::slice::from_ref(&check)).await?;
-                service.change_catalogue(caller, |draft| catalogue::put_check(draft, &check)).await?;
+                service
+                    .change_catalogue(caller, |draft| catalogue::put_check(draft, &check))
+                    .await?;
             }
             AgentChange::DeregisterService => {
                 let delete = |draft: &mut Draft<'_>| catalogue::delete_instance(draft, node, id);
@@ -188,15 +213,23 @@ impl Call<'_> {
             AgentChange::DeregisterCheck => {
                 let delete = |draft: &mut Draft<'_>| catalogue::delete_check(draft, node, id);
                 if !service.change_catalogue(caller, delete).await?.0 {
-                    return Err(Error::not_found(format!("this member has no check {}", quoted(id))).into());
+                    return Err(Error::not_found(format!(
+                        "this member has no check {}",
+                        quoted(id)
+                    ))
+                    .into());
                 }
             }
             AgentChange::Maintenance => {
                 if !self.query.has("enable") {
-                    return Err(Error::invalid("the parameter enable is missing: expected true or false").into());
+                    return Err(Error::invalid(
+                        "the parameter enable is missing: expected true or false",
+                    )
+                    .into());
                 }
                 let reason = self.query.flag("enable")?.then(|| self.query.text("reason"));
-                let set = |draft: &mut Draft<'_>| catalogue::set_maintenance(draft, node, id, reason);
+                let set =
+                    |draft: &mut Draft<'_>| catalogue::set_maintenance(draft, node, id, reason);
                 service.change_catalogue(caller, set).await?;
             }
             AgentChange::Heartbeat(status) => {

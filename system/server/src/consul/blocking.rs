@@ -11,8 +11,8 @@ use crate::transact::not_applied;
 use quorate_consul::Error;
 use quorate_discovery::Topic;
 use quorate_host::{StreamWatches, View};
-use quorate_store::{KeyRange, Range};
 use quorate_store::touch::Right;
+use quorate_store::{KeyRange, Range};
 use std::collections::HashSet;
 use std::future::poll_fn;
 use std::hash::{BuildHasher, RandomState};
@@ -57,14 +57,21 @@ pub enum Source {
 }
 
 /// The stored bytes in ranges, roughly. Refuses ranges that are too large to be read at once.
-pub fn size_of<'a>(view: &View, ranges: impl IntoIterator<Item = &'a KeyRange>) -> Result<u64, Error> {
+pub fn size_of<'a>(
+    view: &View,
+    ranges: impl IntoIterator<Item = &'a KeyRange>,
+) -> Result<u64, Error> {
     let size = |range: &KeyRange| {
         let all = Range { range: range.clone(), ..Range::default() };
         view.measure(&all).ok().flatten().map_or(0, |size| size.pairs.bytes)
     };
     match ranges.into_iter().map(size).sum() {
         bytes @ ..=MAX_READ_BYTES => Ok(bytes),
-        bytes => Err(Error::too_large("the data under the prefix, in bytes,", bytes as usize, MAX_READ_BYTES as usize)),
+        bytes => Err(Error::too_large(
+            "the data under the prefix, in bytes,",
+            bytes as usize,
+            MAX_READ_BYTES as usize,
+        )),
     }
 }
 
@@ -81,7 +88,8 @@ impl Call<'_> {
         read: impl Fn(&View) -> Result<(Reply, i64), Error>,
     ) -> Answer {
         let (service, shared) = (self.service, &self.service.consul);
-        let (after, is_stale, wait) = (self.query.index()?, self.query.is_stale()?, self.query.wait()?);
+        let (after, is_stale, wait) =
+            (self.query.index()?, self.query.is_stale()?, self.query.wait()?);
         let range = match &source {
             Source::Keys(range) => range.clone(),
             Source::Catalogue(_) => quorate_discovery::keys::all(),
@@ -102,7 +110,8 @@ impl Call<'_> {
                 known = self.credentials.identify(service).await?;
             }
             caller::check(service, &known, &view, &range, Right::Read)?;
-            let guess = if let Source::Keys(_) = source { 2 * size_of(&view, [&range])? } else { 0 };
+            let guess =
+                if let Source::Keys(_) = source { 2 * size_of(&view, [&range])? } else { 0 };
             let permit = service.budget.reserve(guess).await?;
             let (mut reply, index) = read(&view)?;
             let request = (self.route.path, &self.route.name, self.query.selection());

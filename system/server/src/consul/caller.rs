@@ -90,7 +90,8 @@ impl Credentials {
 async fn check_password(service: &Arc<Service>, name: &str, password: &str) -> Result<(), Failed> {
     let users = service.view().auth().clone();
     let hash = users.user(name.as_bytes()).and_then(|user| user.password.as_ref());
-    let digest = hash.map(|hash| Sha256::new_with_prefix(hash).chain_update(password).finalize().into());
+    let digest =
+        hash.map(|hash| Sha256::new_with_prefix(hash).chain_update(password).finalize().into());
     let passwords = &service.consul.passwords;
     if digest.is_some() && passwords.lock().get(name) == digest.as_ref() {
         return Ok(());
@@ -127,7 +128,13 @@ fn unidentified() -> Failed {
 }
 
 /// Checks a right by the users of a view.
-pub fn check(service: &Service, known: &Known, view: &View, range: &KeyRange, right: Right) -> Result<(), Failed> {
+pub fn check(
+    service: &Service,
+    known: &Known,
+    view: &View,
+    range: &KeyRange,
+    right: Right,
+) -> Result<(), Failed> {
     let checked = match right {
         Right::Read if service.sees(known, view, range.into()) => Ok(()),
         Right::Read => service.may_read(known, view, range.into()),
@@ -139,7 +146,10 @@ pub fn check(service: &Service, known: &Known, view: &View, range: &KeyRange, ri
 impl Call<'_> {
     /// Refuses a caller who is no user while authentication is on.
     pub(super) fn require_user(&self) -> Result<(), Failed> {
-        self.service.may_enter(&self.known, &self.service.view(), 0).map(drop).map_err(|_| unidentified())
+        self.service
+            .may_enter(&self.known, &self.service.view(), 0)
+            .map(drop)
+            .map_err(|_| unidentified())
     }
 
     /// Checks the caller's rights by the newest users. Returns the name under which the member commits for the caller.
@@ -150,7 +160,8 @@ impl Call<'_> {
             return Ok(Caller::default());
         }
         let view = self.service.linearizable().await.map_err(not_applied)?;
-        let allows = |(range, right): &(_, _)| check(self.service, &self.known, &view, range, *right);
+        let allows =
+            |(range, right): &(_, _)| check(self.service, &self.known, &view, range, *right);
         needs.iter().try_for_each(allows)?;
         Ok(self.service.host.myself())
     }

@@ -60,7 +60,9 @@ impl Call<'_> {
             let (entries, index) = kv::find(&Draft::new(view), key, is_prefix)?;
             let reply = match entries.first() {
                 None if !(query.has("keys") && key.is_empty()) => Reply::empty().with_status(404),
-                _ if query.has("keys") => self.json(&kv::list_keys(&entries, key, query.text("separator"))),
+                _ if query.has("keys") => {
+                    self.json(&kv::list_keys(&entries, key, query.text("separator")))
+                }
                 Some(entry) if query.has("raw") && !is_prefix => Reply::text(entry.value.clone()),
                 _ => self.json(&entries.iter().map(Entry::json).collect::<Vec<_>>()),
             };
@@ -76,7 +78,12 @@ impl Call<'_> {
             (Some(index), None, None) => Mode::IfIndex(index),
             (None, Some(session), None) => Mode::Acquire(session.to_owned()),
             (None, None, Some(session)) => Mode::Release(session.to_owned()),
-            _ => return Err(Error::invalid("use only one of the parameters cas, acquire and release").into()),
+            _ => {
+                return Err(Error::invalid(
+                    "use only one of the parameters cas, acquire and release",
+                )
+                .into());
+            }
         };
         let flags = query.number("flags")?.unwrap_or(0);
         let _turn = self.service.consul.writers.turn(key).await;
@@ -123,7 +130,8 @@ impl Call<'_> {
     pub(super) async fn fire_event(&self) -> Answer {
         let (name, random) = (&self.route.name, random()? as u64);
         let _turn = self.service.consul.writers.turn(keys::EVENT).await;
-        let fire = |draft: &mut Draft<'_>| event::fire(draft, name, &self.query, &self.body, random);
+        let fire =
+            |draft: &mut Draft<'_>| event::fire(draft, name, &self.query, &self.body, random);
         Ok(self.json(&self.write(KeyRange::prefix(keys::EVENT), fire).await?))
     }
 
@@ -133,17 +141,23 @@ impl Call<'_> {
         let node = discovery.node_name();
         discovery.loaded().await.map_err(crate::transact::not_applied)?;
         self.read(Source::Keys(KeyRange::prefix(keys::EVENT)), |view| {
-            let instances: Vec<_> = discovery.read(|index| index.instances_on(node).cloned().collect());
+            let instances: Vec<_> =
+                discovery.read(|index| index.instances_on(node).cloned().collect());
             let services: Vec<_> = instances.iter().map(|it| (&*it.service, &*it.tags)).collect();
             let is_wanted = |event: &event::Event| event.concerns(node, &services);
-            let (events, index) = event::list(&Draft::new(view), self.query.text("name"), is_wanted)?;
+            let (events, index) =
+                event::list(&Draft::new(view), self.query.text("name"), is_wanted)?;
             Ok((self.json(&events), index))
         })
         .await
     }
 }
 
-async fn forget_tombstones(service: &Service, caller: Caller, range: Option<KeyRange>) -> Result<(), Failed> {
+async fn forget_tombstones(
+    service: &Service,
+    caller: Caller,
+    range: Option<KeyRange>,
+) -> Result<(), Failed> {
     let action = Action::Txn(keys::forget_tombstones(range));
     settled(audit::without_notes(service.write(caller, action)).await?)?;
     Ok(())
@@ -154,7 +168,8 @@ pub async fn limit_tombstones(service: &Service) {
     loop {
         tokio::time::sleep(COUNT_EVERY).await;
         let leads = *service.host.leader().borrow() == Some(NodeId(service.host.member_id()));
-        if leads && service.view().at_least(&KeyRange::prefix(keys::DELETED)).keys > MAX_TOMBSTONES {
+        if leads && service.view().at_least(&KeyRange::prefix(keys::DELETED)).keys > MAX_TOMBSTONES
+        {
             // After a failure the next round tries again.
             let _ = forget_tombstones(service, service.host.myself(), None).await;
         }

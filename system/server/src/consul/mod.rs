@@ -89,7 +89,9 @@ impl Shared {
 /// The work in the background. Every member can become the leader, so every member takes part, with or without a Consul URL.
 pub async fn run(service: &Arc<Service>, config: &Config) {
     let register = async {
-        while !config.edge.consul.listen_urls.is_empty() && agent::register_node(service).await.is_err() {
+        while !config.edge.consul.listen_urls.is_empty()
+            && agent::register_node(service).await.is_err()
+        {
             tokio::time::sleep(RETRY_AFTER).await;
         }
     };
@@ -140,7 +142,12 @@ pub async fn answer(
 }
 
 /// Identifies the caller, carries the request out, and records it in the audit log.
-async fn audited(service: &Arc<Service>, client: Client, head: &Parts, body: RequestBody) -> Answer {
+async fn audited(
+    service: &Arc<Service>,
+    client: Client,
+    head: &Parts,
+    body: RequestBody,
+) -> Answer {
     let route = route::find(head.method.as_str(), head.uri.path())?;
     let query = Query::parse(head.uri.query().unwrap_or_default());
     let credentials = Credentials::of(&head.headers, &query, client.certified);
@@ -160,20 +167,27 @@ async fn audited(service: &Arc<Service>, client: Client, head: &Parts, body: Req
 async fn read_body(body: RequestBody) -> Result<Bytes, Error> {
     match tokio::time::timeout(BODY_PATIENCE, Limited::new(body, MAX_BODY_BYTES).collect()).await {
         Ok(Ok(body)) => Ok(body.to_bytes()),
-        Ok(Err(error)) if error.is::<LengthLimitError>() => {
-            Err(Error::new(413, format!("the body is too large: the limit is {MAX_BODY_BYTES} bytes")))
-        }
+        Ok(Err(error)) if error.is::<LengthLimitError>() => Err(Error::new(
+            413,
+            format!("the body is too large: the limit is {MAX_BODY_BYTES} bytes"),
+        )),
         Ok(Err(error)) => Err(Error::invalid(format!("the body cannot be read: {error}"))),
-        Err(_) => Err(Error::new(408, format!("the body has not arrived within {BODY_PATIENCE:?}"))),
+        Err(_) => {
+            Err(Error::new(408, format!("the body has not arrived within {BODY_PATIENCE:?}")))
+        }
     }
 }
 
 impl Call<'_> {
     async fn carry_out(&self) -> Answer {
         self.check_datacenter(self.query.text("dc"))?;
-        for (name, feature) in [("ns", "namespaces"), ("partition", "partitions"), ("peer", "peering")] {
+        for (name, feature) in
+            [("ns", "namespaces"), ("partition", "partitions"), ("peer", "peering")]
+        {
             if !matches!(self.query.text(name), "" | "default") {
-                return Err(Error::absent(&format!("{feature}: remove the parameter {name}")).into());
+                return Err(
+                    Error::absent(&format!("{feature}: remove the parameter {name}")).into()
+                );
             }
         }
         match self.route.endpoint {
@@ -196,7 +210,9 @@ impl Call<'_> {
             Endpoint::Members => self.list_members(),
             Endpoint::Read(read) => self.read_catalogue(read).await,
             Endpoint::Register => self.change_node(quorate_consul::registration::register).await,
-            Endpoint::Deregister => self.change_node(quorate_consul::registration::deregister).await,
+            Endpoint::Deregister => {
+                self.change_node(quorate_consul::registration::deregister).await
+            }
             Endpoint::Agent(change) => self.change_agent(change).await,
         }
     }

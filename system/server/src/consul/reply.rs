@@ -107,7 +107,8 @@ impl From<Error> for Failed {
 
 impl From<Status> for Failed {
     fn from(status: Status) -> Failed {
-        let failure = failure::of_status(&status).unwrap_or_else(|| failure::of_code(&status, false));
+        let failure =
+            failure::of_status(&status).unwrap_or_else(|| failure::of_code(&status, false));
         let http = match status.code() {
             Code::InvalidArgument | Code::FailedPrecondition | Code::OutOfRange => 400,
             Code::PermissionDenied | Code::Unauthenticated => 403,
@@ -117,7 +118,10 @@ impl From<Status> for Failed {
             _ => 500,
         };
         let message = status.message().trim_start_matches("etcdserver: ");
-        Failed { error: Error::new(http, message), is_unknown: failure.outcome() == Outcome::Unknown }
+        Failed {
+            error: Error::new(http, message),
+            is_unknown: failure.outcome() == Outcome::Unknown,
+        }
     }
 }
 

@@ -57,8 +57,10 @@ impl Call<'_> {
     pub(super) async fn renew_session(&self) -> Answer {
         let (service, id) = (self.service, &self.route.name);
         let caller = self.authorize_session(id).await?;
-        let read = |draft: &mut Draft<'_>| Ok(session::get(draft, id)?.zip(session::lease(draft, id)?));
-        let gone = || Error::not_found(format!("the session {} has ended or never existed", quoted(id)));
+        let read =
+            |draft: &mut Draft<'_>| Ok(session::get(draft, id)?.zip(session::lease(draft, id)?));
+        let gone =
+            || Error::not_found(format!("the session {} has ended or never existed", quoted(id)));
         let (session, lease) = commit(service, &caller, read).await?.0.ok_or_else(gone)?;
         if lease != 0 {
             let renewed = service.host.ask(Ask::Renew(lease)).await;
@@ -83,7 +85,8 @@ impl Call<'_> {
 
 /// Ends a session and frees its locks.
 async fn end(service: &Service, caller: &Caller, id: &str) -> Result<(), Failed> {
-    let invalidate = |draft: &mut Draft<'_>| Ok((session::lease(draft, id)?, session::invalidate(draft, id)?));
+    let invalidate =
+        |draft: &mut Draft<'_>| Ok((session::lease(draft, id)?, session::invalidate(draft, id)?));
     let ((lease, holder), _) = commit(service, caller, invalidate).await?;
     if let Some(Session { lock_delay_ms, .. }) = holder {
         let delay_lease = if lock_delay_ms < 1000 {
@@ -139,7 +142,9 @@ impl Reaper {
             Follow::after(service, ranges.map(KeyRange::prefix), view.revision())
         };
         loop {
-            while ending.len() < ENDING_AT_ONCE && let Some(id) = reaper.due.pop_first() {
+            while ending.len() < ENDING_AT_ONCE
+                && let Some(id) = reaper.due.pop_first()
+            {
                 let service = service.clone();
                 ending.spawn(async move { end(&service, &service.host.myself(), &id).await });
             }
@@ -183,7 +188,8 @@ impl Reaper {
         }
         let dependents = self.dependents.range((kv.key.clone(), String::new())..);
         let mut ids = dependents.take_while(|(key, _)| *key == kv.key).map(|(_, id)| id).peekable();
-        let is_critical = || Check::decode(kv).is_some_and(|check| check.status == Status::Critical);
+        let is_critical =
+            || Check::decode(kv).is_some_and(|check| check.status == Status::Critical);
         if ids.peek().is_some() && (*delete || is_critical()) {
             self.due.extend(ids.filter(|id| self.sessions[*id].created < kv.mod_revision).cloned());
         }

@@ -154,13 +154,20 @@ fn prometheus_scrapes_the_registered_instances() {
         return;
     }
     let (directory, members) = (tempfile::tempdir().expect("a directory"), cluster().endpoints());
-    let discovery = json!({"server": addresses()[1], "services": ["metrics"], "refresh_interval": "200ms"});
-    let job = json!({"job_name": "members", "scrape_interval": "1s", "consul_sd_configs": [discovery]});
+    let discovery =
+        json!({"server": addresses()[1], "services": ["metrics"], "refresh_interval": "200ms"});
+    let job =
+        json!({"job_name": "members", "scrape_interval": "1s", "consul_sd_configs": [discovery]});
     let config = json!({"scrape_configs": [job]}).to_string();
     std::fs::write(directory.path().join("prometheus.yml"), config).expect("a file");
     register("metrics", "metrics-1", &members[0]);
-    let (own, mut prometheus) = (format!("127.0.0.1:{}", free_ports(1)[0]), Command::new("prometheus"));
-    prometheus.args(["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--log.level=warn"]);
+    let (own, mut prometheus) =
+        (format!("127.0.0.1:{}", free_ports(1)[0]), Command::new("prometheus"));
+    prometheus.args([
+        "--config.file=prometheus.yml",
+        "--storage.tsdb.path=data",
+        "--log.level=warn",
+    ]);
     prometheus.arg(format!("--web.listen-address={own}")).current_dir(directory.path());
     let _running = Following::spawn(prometheus);
     let targets = || {
@@ -181,7 +188,8 @@ fn haproxy_follows_the_srv_records() {
         return;
     }
     let (directory, members) = (tempfile::tempdir().expect("a directory"), addresses());
-    let (own, dns) = (format!("127.0.0.1:{}", free_ports(1)[0]), &cluster().chosen_for("--listen-dns")[2]);
+    let (own, dns) =
+        (format!("127.0.0.1:{}", free_ports(1)[0]), &cluster().chosen_for("--listen-dns")[2]);
     let config = format!(
         "global\n maxconn 50\n\
          defaults\n mode http\n timeout connect 10s\n timeout client 10s\n timeout server 10s\n\

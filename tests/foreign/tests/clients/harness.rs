@@ -81,7 +81,10 @@ impl Cluster {
 
     /// Three members with Consul's API and DNS.
     pub fn with_consul() -> Cluster {
-        Cluster::start_with(&["--listen-consul-urls=http://127.0.0.1:0", "--listen-dns=127.0.0.1:0"])
+        Cluster::start_with(&[
+            "--listen-consul-urls=http://127.0.0.1:0",
+            "--listen-dns=127.0.0.1:0",
+        ])
     }
 
     /// The address of each member for a flag whose port is 0.

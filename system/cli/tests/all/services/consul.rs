@@ -28,7 +28,8 @@ impl Consul {
         let log = cluster.log(member);
         let (_, after) = log.rsplit_once("(--listen-consul-urls): the system chose ").unwrap();
         let address = after.split(|c: char| !c.is_ascii_digit() && !".:".contains(c)).next();
-        let (url, metrics) = (format!("http://{}", address.unwrap()), cluster.endpoint(member).into());
+        let (url, metrics) =
+            (format!("http://{}", address.unwrap()), cluster.endpoint(member).into());
         Consul { url, metrics, headers: Vec::new() }
     }
 
@@ -56,7 +57,8 @@ impl Consul {
     }
 
     async fn session(&self, body: Value) -> String {
-        let created: Value = serde_json::from_str(&self.ok("PUT session/create", body).await).unwrap();
+        let created: Value =
+            serde_json::from_str(&self.ok("PUT session/create", body).await).unwrap();
         created["ID"].as_str().unwrap().to_owned()
     }
 
@@ -69,7 +71,8 @@ impl Consul {
     }
 
     async fn count(&self, what: &str) -> u64 {
-        let (page, name) = (http::look(&self.metrics, "/metrics").await, format!("quorate_consul_{what}_total "));
+        let (page, name) =
+            (http::look(&self.metrics, "/metrics").await, format!("quorate_consul_{what}_total "));
         page.body.lines().find_map(|line| line.strip_prefix(&name)).unwrap().parse().unwrap()
     }
 
@@ -109,7 +112,9 @@ async fn a_lock_survives_the_leader_and_ends_with_its_session() {
     assert!(!other.acquires("lock", &rival).await, "the lock delay holds at every member");
     assert_eq!(other.send(&format!("PUT session/renew/{holder}"), "").await.status, 404);
 
-    let brief = one.session(json!({"TTL": "3s", "LockDelay": "1s", "Behavior": "delete", "Checks": []})).await;
+    let brief = one
+        .session(json!({"TTL": "3s", "LockDelay": "1s", "Behavior": "delete", "Checks": []}))
+        .await;
     assert!(one.acquires("brief", &brief).await);
     eventually("the TTL ends", LIMIT, async || other.get("kv/brief").await.status == 404).await;
     eventually("the lock delay ends", LIMIT, async || other.acquires("brief", &rival).await).await;
@@ -129,13 +134,24 @@ async fn blocking_queries_wake_only_for_their_own_result() {
     let consul = Consul::of(&cluster, 0);
     let register = async |name: &str, id: &str, port: u16| {
         let check = json!({"TTL": "1h", "Status": "passing"});
-        consul.ok("PUT agent/service/register", json!({"Name": name, "ID": id, "Port": port, "Check": check})).await
+        consul
+            .ok(
+                "PUT agent/service/register",
+                json!({"Name": name, "ID": id, "Port": port, "Check": check}),
+            )
+            .await
     };
     register("web", "web1", 1).await;
     register("db", "db1", 1).await;
     consul.ok("PUT kv/app/a", "1").await;
     consul.ok("PUT kv/app/b", "1").await;
-    let paths = ["kv/app/?recurse", "kv/absent?", "health/service/web?passing", "catalog/services?", "event/list?"];
+    let paths = [
+        "kv/app/?recurse",
+        "kv/absent?",
+        "health/service/web?passing",
+        "catalog/services?",
+        "event/list?",
+    ];
     let mut waiting = Vec::new();
     for path in paths {
         waiting.push(consul.block(path).await);
@@ -194,12 +210,17 @@ async fn blocking_queries_wake_only_for_their_own_result() {
 async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
     let directory = tempfile::tempdir().unwrap();
     let log = directory.path().join("audit.log");
-    let cluster = Cluster::single(&[FLAGS[0], LISTEN, &format!("--audit-log={}", log.display())]).await;
+    let cluster =
+        Cluster::single(&[FLAGS[0], LISTEN, &format!("--audit-log={}", log.display())]).await;
     let (anybody, client) = (Consul::of(&cluster, 0), cluster.client().await);
     add_user(&client, "app", "hunter2").await;
     add_role(&client, "app").await;
     grant_role(&client, "app", "app").await;
-    for (prefix, right) in [("consul/kv/app/", Type::Readwrite), ("consul/session/", Type::Readwrite), ("services/", Type::Read)] {
+    for (prefix, right) in [
+        ("consul/kv/app/", Type::Readwrite),
+        ("consul/session/", Type::Readwrite),
+        ("services/", Type::Read),
+    ] {
         let prefix = format!("/quorate/{prefix}");
         allow(&client, "app", right, prefix.as_bytes(), &after_prefix(&prefix)).await.unwrap();
     }
@@ -207,22 +228,41 @@ async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
     let root = with_root(&client).await;
     let token = client.login("app", "hunter2").await.unwrap();
     let app = anybody.with("X-Consul-Token", "app:hunter2");
-    for caller in [anybody.with("Authorization", &format!("Bearer {token}")), anybody.with("Authorization", "Basic YXBwOmh1bnRlcjI=")] {
+    for caller in [
+        anybody.with("Authorization", &format!("Bearer {token}")),
+        anybody.with("Authorization", "Basic YXBwOmh1bnRlcjI="),
+    ] {
         caller.ok("PUT kv/app/a", "classified").await;
     }
     let session = app.session(json!({"TTL": "1h"})).await;
     assert!(app.acquires("app/lock", &session).await);
-    for line in [&format!("PUT session/renew/{session}"), &format!("PUT session/destroy/{session}"), "DELETE kv/app/lock", "GET catalog/nodes", "GET agent/self"] {
+    for line in [
+        &format!("PUT session/renew/{session}"),
+        &format!("PUT session/destroy/{session}"),
+        "DELETE kv/app/lock",
+        "GET catalog/nodes",
+        "GET agent/self",
+    ] {
         app.ok(line, "").await;
     }
-    let txn = r#"[{"KV": {"Verb": "get", "Key": "app/a"}}, {"KV": {"Verb": "get", "Key": "other"}}]"#;
+    let txn =
+        r#"[{"KV": {"Verb": "get", "Key": "app/a"}}, {"KV": {"Verb": "get", "Key": "other"}}]"#;
     let refused = "GET kv/other,GET kv/?keys,PUT kv/other,DELETE kv/?recurse,PUT txn,PUT event/fire/e,GET event/list,PUT agent/maintenance?enable,PUT agent/check/pass/x,PUT catalog/deregister";
     for line in refused.split(',') {
-        let answer = app.send(line, if line == "PUT txn" { txn } else { r#"{"Node": "n1"}"# }).await;
-        assert!(answer.status == 403 && answer.body.contains("\"app\" may not"), "{line}: {answer:?}");
+        let answer =
+            app.send(line, if line == "PUT txn" { txn } else { r#"{"Node": "n1"}"# }).await;
+        assert!(
+            answer.status == 403 && answer.body.contains("\"app\" may not"),
+            "{line}: {answer:?}"
+        );
     }
-    for caller in [anybody.clone(), anybody.with("X-Consul-Token", "app:wrong"), anybody.with("X-Consul-Token", "abc.1")] {
-        for path in ["kv/app/a", "catalog/services", "session/list", "agent/self", "agent/members"] {
+    for caller in [
+        anybody.clone(),
+        anybody.with("X-Consul-Token", "app:wrong"),
+        anybody.with("X-Consul-Token", "abc.1"),
+    ] {
+        for path in ["kv/app/a", "catalog/services", "session/list", "agent/self", "agent/members"]
+        {
             assert_eq!(caller.get(path).await.status, 403, "{path}");
         }
     }
@@ -233,7 +273,11 @@ async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
     root.auth().user_revoke_role(revoke).await.unwrap();
     assert_eq!(waiting.await.unwrap().status, 403);
     app.ok("GET agent/self", "").await;
-    let change = AuthUserChangePasswordRequest { name: "app".into(), password: "new".into(), ..Default::default() };
+    let change = AuthUserChangePasswordRequest {
+        name: "app".into(),
+        password: "new".into(),
+        ..Default::default()
+    };
     root.auth().user_change_password(change).await.unwrap();
     assert_eq!(app.get("agent/self").await.status, 403);
 
@@ -246,15 +290,21 @@ async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
         let record: Value = serde_json::from_str(line).unwrap();
         json!(["user", "touches", "allowed"].map(|field| &record[field]))
     });
-    let put = |user: Value, key, allowed| json!([user, [["w", format!("/quorate/consul/kv/{key}"), ""]], allowed]);
+    let put = |user: Value, key, allowed| {
+        json!([user, [["w", format!("/quorate/consul/kv/{key}"), ""]], allowed])
+    };
     let by_app = [("app/a", true), ("app/a", true), ("app/lock", true), ("other", false)];
     let expected = by_app.map(|(key, allowed)| put(json!("app"), key, allowed));
-    assert_eq!(puts.collect::<Vec<_>>(), [&[put(Value::Null, "other", true)], &expected[..]].concat());
+    assert_eq!(
+        puts.collect::<Vec<_>>(),
+        [&[put(Value::Null, "other", true)], &expected[..]].concat()
+    );
 }
 
 #[tokio::test]
 async fn bad_requests_get_a_sentence_and_change_nothing() {
-    let cluster = Cluster::single(&[LISTEN, "--cors=*,https://ui.test", "--host-whitelist=test"]).await;
+    let cluster =
+        Cluster::single(&[LISTEN, "--cors=*,https://ui.test", "--host-whitelist=test"]).await;
     let (consul, client) = (Consul::of(&cluster, 0), cluster.client().await);
     consul.ok("GET catalog/nodes", "").await;
     let revision = client.revision().await;
@@ -272,7 +322,12 @@ async fn bad_requests_get_a_sentence_and_change_nothing() {
         ("PUT kv/a?acquire=x", "", 500, "invalid session"),
         ("PUT kv/a", &"x".repeat(524_289), 413, "524289, and the limit is 524288"),
         ("PUT txn", &" ".repeat(1_100_000), 413, "1048576"),
-        ("PUT txn", r#"[{"KV": {"Verb": "set", "Key": "a"}}, {"KV": {"Verb": "get", "Key": "b"}}]"#, 409, "doesn't exist"),
+        (
+            "PUT txn",
+            r#"[{"KV": {"Verb": "set", "Key": "a"}}, {"KV": {"Verb": "get", "Key": "b"}}]"#,
+            409,
+            "doesn't exist",
+        ),
         ("PUT session/create", r#"{"TTL": "25h"}"#, 400, "1s to 24h"),
         ("PUT session/create", r#"{"Node": "x"}"#, 500, "not in the catalog"),
         ("GET catalog/nodes?filter=Nod==a", "", 400, "selects \"Nod\""),
@@ -304,7 +359,8 @@ async fn bad_requests_get_a_sentence_and_change_nothing() {
 async fn a_local_cluster_names_its_addresses() {
     let temporary = tempfile::tempdir().unwrap();
     let up = Up::start(temporary.path(), "--nodes 1 --consul");
-    let [url, dns] = ["consul", "dns"].map(|name| up.file()["members"][0][name].as_str().unwrap().to_owned());
+    let [url, dns] =
+        ["consul", "dns"].map(|name| up.file()["members"][0][name].as_str().unwrap().to_owned());
     assert!(up.printed().contains(&format!("consul {url}  dns {dns}")), "{}", up.printed());
     assert_eq!(http::look(&url, "/v1/catalog/services").await.json(), json!({"consul": []}));
     std::net::TcpStream::connect(dns).expect("DNS listens");
