@@ -3,7 +3,7 @@
 import sys
 import threading
 
-import consul
+import consul  # type: ignore[import-untyped]
 
 
 def main(address: str) -> None:

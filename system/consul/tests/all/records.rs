@@ -128,7 +128,10 @@ fn random_json(dice: &mut Dice, depth: u32) -> Value {
 fn random_bodies_never_panic() {
     let (mut store, mut dice, mut accepted) = (Store::new(), Dice::new(2), 0);
     for number in 0..10_000 {
-        let body = random_json(&mut dice, 3);
+        let mut body = random_json(&mut dice, 3);
+        if body.is_object() && dice.chance(500_000) {
+            (body["Node"], body["Address"]) = (json!("x"), json!("10.0.0.2"));
+        }
         let list = json!([body]);
         let _ = store.prepare(|draft| txn::run(draft, &txn::parse(&list)?, "dc1"));
         let Ok(fields) = Fields::of("the body", &body) else { continue };
@@ -138,5 +141,5 @@ fn random_bodies_never_panic() {
         accepted += u32::from(store.run(|draft| registration::register(draft, fields)).is_ok());
         let _ = store.run(|draft| registration::deregister(draft, fields));
     }
-    assert!(accepted > 10, "only {accepted} bodies were registrations");
+    assert!(accepted > 100, "only {accepted} bodies were registrations");
 }

@@ -166,6 +166,12 @@ impl Call<'_> {
         is_stale: bool,
     ) -> Result<bool, Failed> {
         let shared = &self.service.consul;
+        let most = self.service.limits.max_watchers;
+        if shared.stopping.receiver_count() >= most {
+            let why =
+                format!("{most} blocking queries wait at this member: --max-watchers is the limit");
+            return Err(Error::new(429, why).into());
+        }
         let mut stopping = shared.stopping.subscribe();
         shared.waits.count();
         tokio::select! {

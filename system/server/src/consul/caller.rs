@@ -16,7 +16,7 @@ use http::HeaderMap;
 use quorate_consul::{Error, Query, quoted};
 use quorate_host::View;
 use quorate_store::touch::Right;
-use quorate_store::{Caller, Draft, KeyRange};
+use quorate_store::{Caller, Draft, KeyRange, User};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -183,5 +183,10 @@ pub async fn commit<T>(
     caller: &Caller,
     mut change: impl FnMut(&mut Draft<'_>) -> Result<T, Error>,
 ) -> Result<(T, i64), Failed> {
-    audit::without_notes(service.transact(caller, |draft| Ok(change(draft)?))).await
+    let checked = |draft: &mut Draft<'_>| {
+        // The member may have learned only now that authentication is on, and a change without writes never reaches the log.
+        let is_unchecked = caller.user == User::Nobody && service.view().auth().enabled();
+        if is_unchecked { Err(unidentified()) } else { Ok(change(draft)?) }
+    };
+    audit::without_notes(service.transact(caller, checked)).await
 }

@@ -68,6 +68,7 @@ pub struct Shared {
     options: OnceLock<ConsulOptions>,
     /// Set once this member has registered its node.
     registered: OnceCell<()>,
+    /// Has one receiver for each query that waits.
     stopping: watch::Sender<bool>,
     answers: blocking::Answers,
     passwords: caller::Passwords,

@@ -94,7 +94,8 @@ async fn end(service: &Service, caller: &Caller, id: &str) -> Result<(), Failed>
             tokio::time::sleep(Duration::from_millis(lock_delay_ms)).await;
             0
         } else {
-            grant(service, caller, 0, lock_delay_ms.div_ceil(1000) as i64).await?.id
+            let granted = grant(service, caller, 0, lock_delay_ms.div_ceil(1000) as i64).await;
+            granted.map_err(|status| Failed::from(status).unknown())?.id
         };
         let release = |draft: &mut Draft<'_>| session::release(draft, id, delay_lease);
         while !commit(service, caller, release).await.map_err(Failed::unknown)?.0 {}

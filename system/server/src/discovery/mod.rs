@@ -161,24 +161,13 @@ impl Shared {
     pub fn subscribe(&self, topic: Topic) -> Subscription {
         self.waiters.subscribe(topic)
     }
-}
 
-/// For the blocking queries and the agent's checks of Consul's API.
-#[allow(dead_code)]
-impl Shared {
     /// Waits until the result of a topic has changed after a revision. Cancel-safe.
     pub async fn wait(&self, topic: &Topic, after: i64) {
         let mut subscription = self.subscribe(topic.clone());
         while self.read(|index| index.changed_at(topic)) <= after {
             subscription.changed().await;
         }
-    }
-
-    /// The revision of a topic for a client that has seen the revision `after`. A member that has restarted may have told it a
-    /// higher one than this member has for the same result.
-    pub fn index_for(&self, index: &Index, topic: &Topic, after: i64) -> i64 {
-        let is_past = after <= *self.reached.borrow();
-        index.changed_at(topic).max(if is_past { after } else { 0 })
     }
 
     /// The newest result of a check that this member runs. Its output may be newer than the stored one.

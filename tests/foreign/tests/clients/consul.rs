@@ -108,7 +108,9 @@ fn the_go_client_passes_its_own_tests() {
         go.args(words.split(' ')).arg(place.join(output)).arg(package).current_dir(sources());
         succeed(go)
     };
-    go("vet -C", sources().to_str().expect("a path in UTF-8"), "./launcher");
+    let mut vet = Command::new("go");
+    vet.args(["vet", "./launcher"]).current_dir(sources());
+    succeed(vet);
     go("build -o", "consul", "./launcher");
     go("test -c -vet=off -o", "api.test", "github.com/hashicorp/consul/api");
     let claimed = names(include_str!("../../consul/claimed.txt"), "");
@@ -188,8 +190,7 @@ fn haproxy_follows_the_srv_records() {
         return;
     }
     let (directory, members) = (tempfile::tempdir().expect("a directory"), addresses());
-    let (own, dns) =
-        (format!("127.0.0.1:{}", free_ports(1)[0]), &cluster().chosen_for("--listen-dns")[2]);
+    let (own, dns) = (format!("127.0.0.1:{}", free_ports(1)[0]), cluster().dns(2));
     let config = format!(
         "global\n maxconn 50\n\
          defaults\n mode http\n timeout connect 10s\n timeout client 10s\n timeout server 10s\n\

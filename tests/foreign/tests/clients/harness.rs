@@ -33,6 +33,8 @@ struct Member {
     process: Option<Process>,
     /// Host and port for clients, without a scheme.
     endpoint: String,
+    /// A further free address, which replaces the word `SPARE` in the member's flags.
+    spare: String,
     log: PathBuf,
 }
 
@@ -81,10 +83,12 @@ impl Cluster {
 
     /// Three members with Consul's API and DNS.
     pub fn with_consul() -> Cluster {
-        Cluster::start_with(&[
-            "--listen-consul-urls=http://127.0.0.1:0",
-            "--listen-dns=127.0.0.1:0",
-        ])
+        Cluster::start_with(&["--listen-consul-urls=http://127.0.0.1:0", "--listen-dns=SPARE"])
+    }
+
+    /// Where a member of [`Cluster::with_consul`] serves DNS.
+    pub fn dns(&self, member: usize) -> &str {
+        &self.members[member].spare
     }
 
     /// The address of each member for a flag whose port is 0.
@@ -121,7 +125,7 @@ impl Cluster {
             .prefix("foreign-")
             .tempdir_in(env!("CARGO_TARGET_TMPDIR"))
             .expect("create a data directory");
-        let ports = free_ports(2 * MEMBERS);
+        let ports = free_ports(3 * MEMBERS);
         let (clients, peers) = ports.split_at(MEMBERS);
         let initial = (0..MEMBERS).map(|i| format!("n{}=http://127.0.0.1:{}", i + 1, peers[i]));
         let initial = initial.collect::<Vec<_>>().join(",");
@@ -132,9 +136,10 @@ impl Cluster {
                 let (program, mut args) = server();
                 let data = directory.path().join(format!("n{}", i + 1));
                 args.extend(flags(i, &endpoint, peers[i], &initial, &data));
-                args.extend(own.iter().map(ToString::to_string));
+                let spare = format!("127.0.0.1:{}", ports[2 * MEMBERS + i]);
+                args.extend(own.iter().map(|flag| flag.replace("SPARE", &spare)));
                 let process = Some(Process::spawn(&program, &args, &log, directory.path()));
-                Member { process, endpoint, log }
+                Member { process, endpoint, spare, log }
             })
             .collect();
         Cluster { members, _directory: directory }

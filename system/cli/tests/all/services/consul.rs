@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use quorate_wire::etcd::authpb::permission::Type;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use crate::commands::up::Up;
 use crate::contract::auth::{FLAGS, add_role, add_user, allow, grant_role, with_root};
-use crate::support::api::permission::Type;
 use crate::support::api::{AuthUserChangePasswordRequest, AuthUserRevokeRoleRequest};
 use crate::support::http::{self, Answer};
 use crate::support::*;
