@@ -231,8 +231,10 @@ pub fn agent_service(fields: Fields<'_>, node: &str) -> Result<(Instance, Vec<Ch
 pub fn register(draft: &mut Draft<'_>, fields: Fields<'_>) -> Result<()> {
     let node = node(fields, "NodeMeta")?;
     let keeps_node: bool = fields.read("SkipNodeUpdate")?;
-    if !keeps_node || catalogue::node(draft, &node.name)?.is_none() {
+    if !keeps_node {
         fields.required("Address")?;
+    }
+    if !keeps_node || catalogue::node(draft, &node.name)?.is_none() {
         catalogue::put_node(draft, &node)?;
     }
     if let Some(service) = fields.object("Service")? {

@@ -16,12 +16,13 @@ assert.equal(await consul.kv.get("node/absent"), undefined);
 const session = await consul.session.create({ ttl: "10s", lockdelay: "0s" });
 assert.equal(await consul.kv.set({ key: "node/lock", value: "me", acquire: session.ID }), true);
 await consul.session.destroy(session.ID);
-assert.equal((await consul.kv.get("node/lock"))?.Session, undefined);
+const released = await consul.kv.get("node/lock");
+assert.ok(released && !("Session" in released));
 
-const watch = consul.watch({ method: consul.health.service, options: { service: "node-web", passing: true } });
+const watch = consul.watch({ method: consul.health.service, options: { service: "node-web", passing: "true" } });
 assert.deepEqual((await once(watch, "change"))[0], []);
 const changed = once(watch, "change");
-await consul.agent.service.register({ name: "node-web", port: 8080, check: { name: "alive", ttl: "1h" } });
+await consul.agent.service.register({ name: "node-web", port: 8080, check: { name: "alive", ttl: "1h", timeout: "1s" } });
 await consul.agent.check.pass("service:node-web");
 assert.equal((await changed)[0][0].Service.Port, 8080);
 watch.end();

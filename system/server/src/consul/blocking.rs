@@ -109,6 +109,7 @@ impl Call<'_> {
             if std::mem::replace(&mut users, users_of(&view)) != users {
                 known = self.credentials.identify(service).await?;
             }
+            self.check_state()?;
             caller::check(service, &known, &view, &range, Right::Read)?;
             let guess =
                 if let Source::Keys(_) = source { 2 * size_of(&view, [&range])? } else { 0 };

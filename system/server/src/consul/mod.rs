@@ -181,6 +181,7 @@ async fn read_body(body: RequestBody) -> Result<Bytes, Error> {
 
 impl Call<'_> {
     async fn carry_out(&self) -> Answer {
+        self.check_state()?;
         self.check_datacenter(self.query.text("dc"))?;
         for (name, feature) in
             [("ns", "namespaces"), ("partition", "partitions"), ("peer", "peering")]
@@ -216,6 +217,11 @@ impl Call<'_> {
             }
             Endpoint::Agent(change) => self.change_agent(change).await,
         }
+    }
+
+    fn check_state(&self) -> Result<(), Error> {
+        let why = "this member is out of service, because its data differs from that of the others: use another member";
+        if self.service.host.is_quarantined() { Err(Error::new(500, why)) } else { Ok(()) }
     }
 
     fn check_datacenter(&self, name: &str) -> Result<(), Error> {
