@@ -25,6 +25,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-eventual",
         "quorate-ids",
         "quorate-detector",
+        "quorate-discovery",
         "quorate-swim",
         "quorate-cache",
         "quorate-resilience",

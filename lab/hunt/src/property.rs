@@ -69,6 +69,8 @@ pub const PROPERTIES: &[Property] = properties! {
     "writes-follow-reads": "everybody who sees a write sees what its session had read before", "protocols/causal";
     "found-in-time": "every failure is known to all nodes within a stated number of periods", "protocols/swim";
     "departures-are-final": "a member that left is not reported alive by its old incarnation", "protocols/swim";
+    "killed": "a service instance that was killed or deregistered never comes back by itself", "protocols/discovery";
+    "revisions-never-fall": "the revision of a query for services never falls at a member", "protocols/discovery";
     "no-odd-events": "no node reports a missing channel or a used-up number", "protocols/snapshot";
 };
 

@@ -14,6 +14,7 @@
 pub mod broadcast;
 pub mod causal;
 pub mod commit;
+pub mod discovery;
 pub mod eventual;
 pub mod mutants;
 pub mod paxos;

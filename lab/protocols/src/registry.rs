@@ -3,6 +3,7 @@
 use crate::broadcast::BroadcastLab;
 use crate::causal::CausalLab;
 use crate::commit::{script::Script as Committing, simulation as committing};
+use crate::discovery::DiscoveryLab;
 use crate::eventual::EventualLab;
 use crate::paxos::decree::{DecreeStory, DecreeWorkload};
 use crate::paxos::log::{LogStory, LogWorkload};
@@ -52,6 +53,8 @@ pub const ALL: &[Entry] = &[
     entry("swim", "swim", 5, 585..593),
     entry("pbft", "pbft", 4, 520..550),
     entry("causal", "causal", 4, 630..650),
+    // The laws of the crate find its other mutants.
+    entry("discovery", "discovery", 3, 809..810),
     entry("quorum", "quorum", 4, 600..620),
     entry("serial", "eventual", 3, 710..715),
     entry("eventual", "eventual/moves", 6, 720..740),
@@ -92,6 +95,7 @@ impl Entry {
             "snapshot-lai-yang" => visitor.visit::<Recording<LaiYang<Purse>>>(),
             "swim" => visitor.visit::<SwimLab>(),
             "pbft" => visitor.visit::<PbftStory>(),
+            "discovery" => visitor.visit::<DiscoveryLab>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),
@@ -117,6 +121,7 @@ impl Entry {
             "snapshot-lai-yang" => visitor.visit::<recording::Bank<LaiYang<Purse>>>(),
             "swim" => visitor.visit::<SwimLab>(),
             "pbft" => visitor.visit::<ByzantineNode<Member>>(),
+            "discovery" => visitor.visit::<DiscoveryLab>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),

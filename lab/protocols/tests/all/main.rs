@@ -3,6 +3,7 @@
 mod broadcast;
 mod causal;
 mod commit;
+mod discovery;
 mod eventual;
 mod paxos;
 mod pbft;

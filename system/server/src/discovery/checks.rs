@@ -53,6 +53,9 @@ pub async fn run(service: &Arc<Service>) {
             };
             if let Err(status) = commit(service, &report).await {
                 tracing::debug!("cannot store the results of checks: {}", status.message());
+            }
+            // The same report again means that this one failed or had no effect.
+            if shared.monitor().report(shared.now()) == Some(report) {
                 tokio::time::sleep(RETRY).await;
             }
         }

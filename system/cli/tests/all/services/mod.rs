@@ -4,4 +4,5 @@ pub mod config;
 pub mod consul;
 pub mod discovery;
 pub mod dns;
+mod mock;
 pub mod sync;
