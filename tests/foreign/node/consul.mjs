@@ -10,7 +10,9 @@ const consul = new Consul({ host, port: Number(port) });
 assert.equal(await consul.kv.set("node/greeting", "grüß dich"), true);
 const entry = await consul.kv.get("node/greeting");
 assert.equal(entry?.Value, "grüß dich");
-assert.equal(await consul.kv.set({ key: "node/greeting", value: "late", cas: 1 }), false);
+// The package turns the answer false into undefined.
+assert.ok(!(await consul.kv.set({ key: "node/greeting", value: "late", cas: 1 })));
+assert.deepEqual(await consul.kv.get("node/greeting"), entry);
 assert.equal(await consul.kv.get("node/absent"), undefined);
 
 const session = await consul.session.create({ ttl: "10s", lockdelay: "0s" });

@@ -186,8 +186,12 @@ async fn blocking_queries_wake_only_for_their_own_result() {
     for (before, answer) in waiting {
         assert!(index(&answer.await.unwrap()) > before);
     }
+    a_large_tree_is_deleted(&consul).await;
+    a_check_ends_a_session(&consul).await;
+}
 
-    // A large tree is deleted without tombstones, and its index rises all the same.
+/// A large tree is deleted without tombstones, and its index rises all the same.
+async fn a_large_tree_is_deleted(consul: &Consul) {
     for key in ["big/a", "big/b", "big/c"] {
         consul.ok(&format!("PUT kv/{key}"), "x".repeat(300 << 10)).await;
     }
@@ -197,8 +201,10 @@ async fn blocking_queries_wake_only_for_their_own_result() {
     consul.ok("DELETE kv/big/?recurse", "").await;
     let deleted = deleted.await.unwrap();
     assert!(deleted.status == 404 && index(&deleted) > before, "{deleted:?}");
+}
 
-    // A check that is critical only for a moment ends the sessions that depend on it.
+/// A check that is critical only for a moment ends the sessions that depend on it.
+async fn a_check_ends_a_session(consul: &Consul) {
     let session = consul.session(json!({"ServiceChecks": [{"ID": "service:web2"}]})).await;
     let (_, ended) = consul.block(&format!("session/info/{session}?")).await;
     consul.ok("PUT agent/check/fail/service:web2", "").await;
@@ -245,6 +251,27 @@ async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
     ] {
         app.ok(line, "").await;
     }
+    requests_without_a_right_are_refused(&anybody, &app).await;
+
+    // A waiting query ends with the caller's right, and a password ends with its change.
+    let (_, waiting) = app.block("kv/app/a?").await;
+    let revoke = AuthUserRevokeRoleRequest { name: "app".into(), role: "app".into() };
+    root.auth().user_revoke_role(revoke).await.unwrap();
+    assert_eq!(waiting.await.unwrap().status, 403);
+    app.ok("GET agent/self", "").await;
+    let change = AuthUserChangePasswordRequest {
+        name: "app".into(),
+        password: "new".into(),
+        ..Default::default()
+    };
+    root.auth().user_change_password(change).await.unwrap();
+    assert_eq!(app.get("agent/self").await.status, 403);
+
+    anybody.ok("GET status/peers", "").await;
+    the_audit_log_names_users_and_keys(&log, &token).await;
+}
+
+async fn requests_without_a_right_are_refused(anybody: &Consul, app: &Consul) {
     let txn =
         r#"[{"KV": {"Verb": "get", "Key": "app/a"}}, {"KV": {"Verb": "get", "Key": "other"}}]"#;
     let refused = "GET kv/other,GET kv/?keys,PUT kv/other,DELETE kv/?recurse,PUT txn,PUT event/fire/e,GET event/list,PUT agent/maintenance?enable,PUT agent/check/pass/x,PUT catalog/deregister";
@@ -266,25 +293,12 @@ async fn callers_are_users_with_rights_and_the_audit_log_names_them() {
             assert_eq!(caller.get(path).await.status, 403, "{path}");
         }
     }
+}
 
-    // A waiting query ends with the caller's right, and a password ends with its change.
-    let (_, waiting) = app.block("kv/app/a?").await;
-    let revoke = AuthUserRevokeRoleRequest { name: "app".into(), role: "app".into() };
-    root.auth().user_revoke_role(revoke).await.unwrap();
-    assert_eq!(waiting.await.unwrap().status, 403);
-    app.ok("GET agent/self", "").await;
-    let change = AuthUserChangePasswordRequest {
-        name: "app".into(),
-        password: "new".into(),
-        ..Default::default()
-    };
-    root.auth().user_change_password(change).await.unwrap();
-    assert_eq!(app.get("agent/self").await.status, 403);
-
-    anybody.ok("GET status/peers", "").await;
-    let read = || std::fs::read_to_string(&log).unwrap();
+async fn the_audit_log_names_users_and_keys(log: &std::path::Path, token: &str) {
+    let read = || std::fs::read_to_string(log).unwrap();
     eventually("the last record is there", LIMIT, async || read().contains("status/peers")).await;
-    assert!(["hunter2", "classified", &token].iter().all(|secret| !read().contains(secret)));
+    assert!(["hunter2", "classified", token].iter().all(|secret| !read().contains(secret)));
     let text = read();
     let puts = text.lines().filter(|line| line.contains("consul/PUT /v1/kv/")).map(|line| {
         let record: Value = serde_json::from_str(line).unwrap();
