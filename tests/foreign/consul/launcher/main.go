@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"strings"
 	"sync"
@@ -87,6 +88,13 @@ func agent(path string) error {
 	member.Stdout, member.Stderr = os.Stdout, os.Stderr
 	member.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	go func() { log.Fatal(http.Serve(listener, handler(local(c.Ports.HTTPS)))) }()
+	// A process that was started in the background of a shell ignores interrupts unless it asks for them.
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	go func() {
+		<-interrupts
+		os.Exit(0)
+	}()
 	// The kernel sends the parent-death signal when the starting thread ends.
 	runtime.LockOSThread()
 	return errors.Join(errors.New("the member has ended"), member.Run())

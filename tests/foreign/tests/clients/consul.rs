@@ -152,9 +152,9 @@ fn the_python_client_works() {
 
 #[test]
 fn prometheus_scrapes_the_registered_instances() {
-    if !has("prometheus", "--version") {
-        return;
-    }
+    let Some(program) = std::env::var_os("QUORATE_PROMETHEUS") else {
+        return skip("prometheus", "QUORATE_PROMETHEUS names no Prometheus");
+    };
     let (directory, members) = (tempfile::tempdir().expect("a directory"), cluster().endpoints());
     let discovery =
         json!({"server": addresses()[1], "services": ["metrics"], "refresh_interval": "200ms"});
@@ -163,8 +163,7 @@ fn prometheus_scrapes_the_registered_instances() {
     let config = json!({"scrape_configs": [job]}).to_string();
     std::fs::write(directory.path().join("prometheus.yml"), config).expect("a file");
     register("metrics", "metrics-1", &members[0]);
-    let (own, mut prometheus) =
-        (format!("127.0.0.1:{}", free_ports(1)[0]), Command::new("prometheus"));
+    let (own, mut prometheus) = (format!("127.0.0.1:{}", free_ports(1)[0]), Command::new(program));
     prometheus.args([
         "--config.file=prometheus.yml",
         "--storage.tsdb.path=data",
