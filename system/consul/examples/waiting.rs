@@ -1,7 +1,7 @@
 //! Measures what clients in blocking queries cost a member while another service changes. Linux only.
 //!
 //! ```text
-//! ulimit -n 30000
+//! ulimit -n 20000
 //! cargo run --release -p quorate-consul --example waiting -- target/release/quorate [CLIENTS] [CHANGES]
 //! ```
 //!
@@ -94,14 +94,13 @@ impl Member {
         member
     }
 
-    /// The processor time of all threads, in milliseconds.
+    /// The processor time in milliseconds. Linux counts it in steps of 10.
     fn time(&self) -> f64 {
-        let threads = std::fs::read_dir(format!("/proc/{}/task", self.child.id())).expect("Linux");
-        let nanos = threads.flatten().filter_map(|thread| {
-            let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
-            text.split(' ').next()?.parse::<f64>().ok()
-        });
-        nanos.sum::<f64>() / 1e6
+        let stat =
+            std::fs::read_to_string(format!("/proc/{}/stat", self.child.id())).expect("Linux");
+        let (_, fields) = stat.rsplit_once(") ").expect("the name of the program");
+        let user_and_system = fields.split(' ').skip(11).take(2);
+        user_and_system.map(|ticks| 10.0 * ticks.parse::<f64>().expect("a number")).sum()
     }
 
     fn metric(&self, name: &str) -> usize {
@@ -137,7 +136,7 @@ fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let number =
         |i: usize, default| arguments.get(i).map_or(default, |it| it.parse().expect("a number"));
-    let (clients, changes) = (number(1, 10_000), number(2, 2_000));
+    let (clients, changes) = (number(1, 10_000), number(2, 5_000));
     let member =
         Member::start(arguments.first().expect("usage: waiting QUORATE [CLIENTS] [CHANGES]"));
     let quiet = |port| (0..QUIET_SERVICES).map(move |i| (format!("quiet-{i}"), port));
@@ -147,7 +146,7 @@ fn main() {
     );
     for round in 1..=ROUNDS {
         let (change, idle) = member.measure(changes);
-        println!("{:7}  {change:13.0}  {idle:18.2}", 0);
+        println!("{:7}  {change:13.0}  {idle:18.0}", 0);
         let waits = member.metric("quorate_consul_waits_total");
         let open = |i: usize| {
             let (mut stream, name) = (connect(member.consul), i % QUIET_SERVICES);
@@ -180,6 +179,6 @@ fn main() {
             .iter()
             .for_each(|it| assert!(receive(it).1.contains(&format!("\"Port\":{round},"))));
         let answered = begun.elapsed().as_millis();
-        println!("{clients:7}  {change:13.0}  {idle:18.2}  {woken:13}  {answered:27}");
+        println!("{clients:7}  {change:13.0}  {idle:18.0}  {woken:13}  {answered:27}");
     }
 }
