@@ -9,9 +9,10 @@ use quorate_discovery::{
     catalogue, keys,
 };
 use quorate_store::{
-    Action, Applier, Command, Draft, MemEngine, MemView, OpId, Options, Txn, View,
+    Action, Applier, Command, Draft, MemEngine, MemView, OpId, Options, Txn, TxnOp, View,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::time::Duration;
 
 /// The member that orders the transactions.
@@ -28,7 +29,23 @@ const PROTECTION: Protection =
     Protection { window: Duration::from_secs(1), hold: Duration::from_secs(3) };
 
 /// A transaction with a random id, by which the leader recognizes a copy.
-pub type Proposal = (u64, Txn);
+#[derive(Clone, PartialEq, Eq)]
+pub struct Proposal(u64, Txn);
+
+/// Shows the keys that the transaction writes, without their prefix.
+impl fmt::Debug for Proposal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let writes = self.1.success.iter().filter_map(|operation| match operation {
+            TxnOp::Put(put) => Some(("put", &put.key)),
+            TxnOp::Delete(delete) => Some(("delete", &delete.range.key)),
+            TxnOp::Range(_) | TxnOp::Txn(_) => None,
+        });
+        let show = |(verb, key): (&str, &bytes::Bytes)| {
+            format!("{verb} {}", key[keys::PREFIX.len()..].escape_ascii())
+        };
+        f.write_str(&writes.map(show).collect::<Vec<_>>().join(", "))
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Message {
@@ -105,7 +122,7 @@ impl Member {
             processes: BTreeMap::new(),
             probes: Vec::new(),
             unsynced: Vec::new(),
-            seen: journal.iter().map(|(id, _)| *id).collect(),
+            seen: journal.iter().map(|proposal| proposal.0).collect(),
             heard: (2..=nodes).map(|node| (NodeId(node), now)).collect(),
         };
         journal.iter().for_each(|proposal| member.apply(now, proposal.clone()));
@@ -141,7 +158,7 @@ impl Member {
     ) {
         let mut draft = Draft::new(&self.view);
         let Some(txn) = change(&mut draft).ok().and(draft.into_txn()) else { return };
-        let proposal = (self.dice.next_u64(), txn);
+        let proposal = Proposal(self.dice.next_u64(), txn);
         match self.id {
             LEADER => self.append(proposal, out),
             _ => out.send(LEADER, Message::Propose(proposal)),

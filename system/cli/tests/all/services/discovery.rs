@@ -95,7 +95,7 @@ async fn until(
 }
 
 async fn metric(cluster: &Cluster, name: &str) -> u64 {
-    let page = text(&http::look(cluster.endpoint(0), "/metrics").await.body);
+    let page = http::look(cluster.endpoint(0), "/metrics").await.body;
     let line =
         page.lines().find_map(|line| line.strip_prefix(&format!("quorate_discovery_{name} ")));
     line.expect("the metric exists").parse().unwrap()
@@ -208,7 +208,7 @@ async fn only_changes_are_written_and_only_their_waiters_are_woken() {
     let refused =
         http::post(cluster.endpoint(0), "/quorate.v1.Discovery/Register", r#"{"service":"a b"}"#)
             .await;
-    assert!(text(&refused.body).contains("OUTCOME_NOT_APPLIED"), "{}", text(&refused.body));
+    assert!(refused.body.contains("OUTCOME_NOT_APPLIED"), "{}", refused.body);
     let list = http::post(cluster.endpoint(0), "/quorate.v1.Discovery/List", "{}").await.json();
     assert_eq!(list["services"][1]["critical"], 1, "{list}");
 }
