@@ -237,23 +237,51 @@ pub fn write_metrics(page: &mut Page, shared: &Shared) {
         shared.read(|index| (index.entries().count(), index.protected_services().count()));
     let checks = shared.monitor().count();
     let gauges = [
-        ("instances", "Service instances in the catalogue.", instances),
-        ("protected_services", "Services whose vanished instances are served.", protected),
-        ("checks", "Health checks that this member runs.", checks),
-        ("waiters", "Queries that wait for a change at this member.", shared.waiters.count()),
+        ("quorate_discovery_instances", "Service instances in the catalogue.", instances),
+        (
+            "quorate_discovery_protected_services",
+            "Services whose vanished instances are served.",
+            protected,
+        ),
+        ("quorate_discovery_checks", "Health checks that this member runs.", checks),
+        (
+            "quorate_discovery_waiters",
+            "Queries that wait for a change at this member.",
+            shared.waiters.count(),
+        ),
     ];
     for (name, help, value) in gauges {
-        page.single(&format!("quorate_discovery_{name}"), Kind::Gauge, help, value);
+        page.single(name, Kind::Gauge, help, value);
     }
     let counters = [
-        ("discovery_wakeups", "Waiting queries that a change has woken.", &shared.waiters.wakeups),
-        ("discovery_probes", "Probes of health checks that this member started.", &shared.probes),
-        ("discovery_reports", "Changes of health that this member proposed.", &shared.reports),
-        ("dns_responses", "DNS responses.", &shared.dns.responses),
-        ("dns_truncated", "DNS responses that left out records.", &shared.dns.truncated),
-        ("dns_errors", "DNS responses with an error other than NXDOMAIN.", &shared.dns.errors),
+        (
+            "quorate_discovery_wakeups_total",
+            "Waiting queries that a change has woken.",
+            &shared.waiters.wakeups,
+        ),
+        (
+            "quorate_discovery_probes_total",
+            "Probes of health checks that this member started.",
+            &shared.probes,
+        ),
+        (
+            "quorate_discovery_reports_total",
+            "Changes of health that this member proposed.",
+            &shared.reports,
+        ),
+        ("quorate_dns_responses_total", "DNS responses.", &shared.dns.responses),
+        (
+            "quorate_dns_truncated_total",
+            "DNS responses that left out records.",
+            &shared.dns.truncated,
+        ),
+        (
+            "quorate_dns_errors_total",
+            "DNS responses with an error other than NXDOMAIN.",
+            &shared.dns.errors,
+        ),
     ];
     for (name, help, counter) in counters {
-        page.counter(&format!("quorate_{name}_total"), help, counter);
+        page.counter(name, help, counter);
     }
 }
