@@ -91,6 +91,8 @@ pub struct Config {
     pub client_threads: usize,
     /// The options of the client connections.
     pub edge: Edge,
+    /// The options of service discovery and DNS.
+    pub discovery: crate::discovery::DiscoveryOptions,
     /// Do not sync the log. Acknowledged writes can be lost; for tests that must detect that.
     pub unsafe_no_fsync: bool,
     /// Where spans of calls are sent, if anywhere.
@@ -147,6 +149,8 @@ pub struct Edge {
     pub listen_redis_urls: Vec<String>,
     /// The databases of Redis clients: numbers with the names of eventual keyspaces. If there is none, database 0 is a keyspace that the members create.
     pub redis_databases: Vec<(u32, String)>,
+    /// The options of Consul's HTTP API.
+    pub consul: crate::ConsulOptions,
     /// Whether calls are measured for each method, which makes the metrics page long.
     pub extensive_metrics: bool,
     /// A unary call that takes longer is logged; zero turns this off.

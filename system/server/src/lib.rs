@@ -51,6 +51,8 @@ pub use access::identity::PeerIdentity;
 pub use access::token::{JwtError, JwtKeys, TokenKind, TokenOptions};
 pub use access::users::MIN_USERS_MAX_AGE;
 pub use config::{Config, Edge, ListenTls, MemberConfig, PeerTls, SelfSigned};
+pub use consul::ConsulOptions;
+pub use discovery::DiscoveryOptions;
 pub use front::gateway::transcode;
 pub use member::corruption::CorruptionChecks;
 pub use member::version::ETCD_VERSION;

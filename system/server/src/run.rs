@@ -3,6 +3,7 @@
 use crate::audit::Audit;
 use crate::backup::BackupService;
 use crate::config::Config;
+use crate::discovery;
 use crate::etcd::auth::AuthService;
 use crate::etcd::cluster::ClusterService;
 use crate::front::accept::Thread;
@@ -77,6 +78,7 @@ pub fn run_at(
     abort_on_panic();
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
     let clients = listen_for_clients(&config)?;
+    let dns = discovery::dns::bind(&config.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| ServeError::Start(error.to_string()))?;
@@ -99,8 +101,10 @@ pub fn run_at(
     };
     let start = |(options, every)| Audit::start(options, host.member_id(), every);
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
-    let service = Service::new(host.clone(), limits(&config), config.tokens.clone(), audit);
+    let (tokens, discovery) = (config.tokens.clone(), discovery::Shared::new(&config, &host));
+    let service = Service::new(host.clone(), limits(&config), tokens, audit, discovery);
     let service = service.map_err(|error| ServeError::Start(error.to_string()))?;
+    service.consul.configure(&config.edge.consul);
     runtime.block_on(crate::member::corruption::before_serving(&service, config.corruption));
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();
@@ -108,6 +112,7 @@ pub fn run_at(
     let health = HealthReporter::new();
     runtime.block_on(crate::member::ready::not_yet(&health));
     let servers = serve(&config, &service, clients, tls, &stopped, tracer.as_ref(), &health)?;
+    discovery::dns::start(&dns, &service, config.client_threads, &stopped)?;
     let ending = runtime.block_on(async {
         tokio::select! {
             () = &mut stop => Ok(()),
@@ -120,6 +125,7 @@ pub fn run_at(
         crate::member::notify::stopping();
         runtime.block_on(crate::member::leadership::hand_over(&host, config.election_timeout));
         stopping.send_replace(true);
+        service.consul.end_waits();
         servers.into_iter().for_each(|server| drop(server.join()));
         if let Some(tracer) = tracer {
             tracer.stop();
@@ -176,6 +182,7 @@ fn listen_for_clients(config: &Config) -> Result<Vec<Listener>, ServeError> {
         (&edge.listen_client_http_urls, "--listen-client-http-urls", Serves::Http),
         (&edge.listen_metrics_urls, "--listen-metrics-urls", Serves::Metrics),
         (&edge.listen_redis_urls, "--listen-redis-urls", Serves::Redis),
+        (&edge.consul.listen_urls, "--listen-consul-urls", Serves::Consul),
     ];
     let mut listeners: Vec<Listener> = Vec::new();
     for (urls, flag, serves) in lists {
@@ -336,6 +343,7 @@ fn router(
         .add_service(gossip.max_decoding_message_size(limit))
         .add_service(backup.max_decoding_message_size(limit))
         .add_service(IdsServer::new(IdsService(service.clone())).max_decoding_message_size(limit))
+        .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);

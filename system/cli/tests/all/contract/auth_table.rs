@@ -359,6 +359,9 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::IdsGetLayout => ids.get_layout(IdsGetLayoutRequest {}).await.map(drop),
         Rpc::IdsSetLayout => ids.set_layout(IdsSetLayoutRequest::default()).await.map(drop),
         Rpc::BackupSave => first(backup.save(BackupSaveRequest { keyspace: 99 }).await).await,
+        _ if rpc.path().starts_with("/quorate.v1.Discovery/") => {
+            crate::services::discovery::call(client, rpc).await
+        }
         other => data(client, other).await,
     }
 }

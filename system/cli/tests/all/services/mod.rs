@@ -6,4 +6,5 @@ pub mod discovery;
 pub mod dns;
 pub mod ids;
 pub mod shell;
+mod mock;
 pub mod sync;
