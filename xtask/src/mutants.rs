@@ -27,6 +27,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-detector",
         "quorate-swim",
         "quorate-cache",
+        "quorate-streams",
         "quorate-resilience",
         "quorate-ring",
         "quorate-balance",

@@ -23,4 +23,5 @@ pub mod registry;
 pub mod replica;
 pub mod serial;
 pub mod snapshot;
+pub mod streams;
 pub mod swim;

@@ -25,6 +25,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_ring::mutants::ALL,
         quorate_balance::mutants::ALL,
         quorate_causal::mutants::ALL,
+        quorate_streams::mutants::ALL,
         quorate_quorum::mutants::ALL,
         quorate_eventual::mutants::ALL,
         quorate_eventual::mutants::serial::ALL,

@@ -279,7 +279,7 @@ impl Client {
     }
 
     /// Drops the cached token, and returns whether there was one.
-    fn forget_token(&self) -> bool {
+    pub(crate) fn forget_token(&self) -> bool {
         self.shared.token.lock().expect("nothing panics with the lock held").take().is_some()
     }
 }
@@ -357,7 +357,7 @@ impl Attempts {
 }
 
 /// The errors after which etcd's clients fetch a new token and try again.
-fn wants_new_token(error: &Error) -> bool {
+pub(crate) fn wants_new_token(error: &Error) -> bool {
     error.is("etcdserver: invalid auth token")
         || error.is("etcdserver: revision of auth store is old")
         || error.is("etcdserver: user name is empty")

@@ -11,6 +11,8 @@
 //!
 //! [`Data`] is Quorate's own API for keys: an answer says how old it can be, and a failed write whether it was applied.
 //!
+//! [`streams::Streams`] appends events, reads them and subscribes to them.
+//!
 //! All other methods take and return the messages of the API ([`quorate_wire::etcd`]). [`Watcher`] and [`KeepAlive`]
 //! reconnect when a connection breaks. A watcher resumes after the last revision that it has seen, so the caller misses
 //! no event and sees none twice.
@@ -39,6 +41,7 @@ mod opener;
 mod options;
 mod picker;
 mod session;
+pub mod streams;
 pub mod sync;
 mod watch;
 

@@ -43,6 +43,7 @@ mod run;
 mod serve_error;
 mod service;
 mod services;
+mod streams;
 mod tls_settings;
 mod trace;
 mod transact;

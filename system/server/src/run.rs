@@ -311,6 +311,7 @@ fn router(
     let cluster = pb::cluster_server::ClusterServer::new(ClusterService(service.clone()));
     let auth = pb::auth_server::AuthServer::new(AuthService(service.clone()));
     let members = Arc::new(Members::new(tls_settings::forwarding(&config.edge)));
+    service.streams.connect(members.clone());
     let keyspace = KeyspaceServer::new(KeyspaceService::new(service.clone(), members.clone()));
     let placement = PlacementServer::new(PlacementService(service.clone()));
     let gossip = GossipServer::new(GossipService(service.clone()));

@@ -79,6 +79,8 @@ pub struct Service {
     pub queue_wakes: Arc<Counter>,
     /// How often a large response was read as a whole to determine its length.
     pub surveys: Arc<Counter>,
+    /// The waiting appends and the open subscriptions of event streams.
+    pub streams: Arc<crate::streams::Shared>,
     /// The locks and cursors of Redis clients.
     pub redis: strong::Shared,
     /// The index of the service catalogue, and the health checks that this member runs.
@@ -115,6 +117,7 @@ impl Service {
             events: Arc::default(),
             queue_wakes: Arc::default(),
             surveys: Arc::default(),
+            streams: Arc::default(),
             discovery: Arc::default(),
             consul: Arc::default(),
             ids: Arc::default(),
@@ -143,6 +146,7 @@ impl Service {
             events: self.events.clone(),
             queue_wakes: self.queue_wakes.clone(),
             surveys: self.surveys.clone(),
+            streams: self.streams.clone(),
             discovery: self.discovery.clone(),
             consul: self.consul.clone(),
             ids: self.ids.clone(),

@@ -1,6 +1,6 @@
 //! The gRPC services of one keyspace.
 //!
-//! Calls about keys and leases are the most frequent and reach their services directly. All other calls go through tonic's
+//! Calls about keys, leases and event streams are the most frequent and reach their services directly. All other calls go through tonic's
 //! router, whose allocations and clones cost more than the rest of a put.
 
 use crate::access::guard::GuardService;
@@ -14,12 +14,14 @@ use crate::etcd::watch::WatchService;
 use crate::member::{corruption, learner};
 use crate::redis::strong::RedisService;
 use crate::service::Service;
+use crate::streams::StreamsService;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::v3electionpb::election_server::ElectionServer;
 use quorate_wire::etcd::v3lockpb::lock_server::LockServer;
 use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::native::v1::guard_server::GuardServer;
 use quorate_wire::native::v1::redis_server::RedisServer;
+use quorate_wire::native::v1::streams_server::StreamsServer;
 use quorate_wire::range_raw::RawKvServer;
 use quorate_wire::watch_raw::RawWatchServer;
 use std::convert::Infallible;
@@ -39,6 +41,8 @@ pub struct Services {
     pub lease: pb::lease_server::LeaseServer<LeaseService>,
     /// Quorate's own service for keys.
     pub data: DataServer<DataService>,
+    /// The service for event streams.
+    pub streams: StreamsServer<StreamsService>,
     /// The router for all other services and for unknown calls.
     pub rest: Routes,
 }
@@ -50,6 +54,7 @@ impl Services {
         let watch = RawWatchServer::new(Arc::new(WatchService(service.clone())));
         let lease = pb::lease_server::LeaseServer::new(LeaseService(service.clone()));
         let data = DataServer::new(DataService(service.clone()));
+        let streams = StreamsServer::new(StreamsService(service.clone()));
         let maintenance = MaintenanceService(service.clone());
         let maintenance = pb::maintenance_server::MaintenanceServer::new(maintenance);
         let lock = LockServer::new(LockService(service.clone()));
@@ -68,6 +73,7 @@ impl Services {
             kv: kv.max_decoding_message_size(limit),
             lease: lease.max_decoding_message_size(limit),
             data: data.max_decoding_message_size(limit),
+            streams: streams.max_decoding_message_size(limit),
             rest,
         }
     }
@@ -86,6 +92,8 @@ impl Services {
             self.lease.clone().call(request).await
         } else if path.starts_with("/quorate.v1.Data/") {
             self.data.clone().call(request).await
+        } else if path.starts_with("/quorate.v1.Streams/") {
+            self.streams.clone().call(request).await
         } else {
             self.rest.clone().call(request).await
         };

@@ -6,10 +6,13 @@ use bytes::Bytes;
 use prost::Message;
 use tonic::{Code, Status};
 
-use crate::native::v1::{Failure, Outcome};
+use crate::native::v1::{Failure, Outcome, StreamRefusal};
 
 /// The type of the detail, as `google.protobuf.Any` names it.
 pub const TYPE_URL: &str = "type.googleapis.com/quorate.v1.Failure";
+
+/// The type of the second detail that a refused call of `quorate.v1.Streams` has.
+pub const STREAM_REFUSAL_URL: &str = "type.googleapis.com/quorate.v1.StreamRefusal";
 
 /// How the message of a FAILED_PRECONDITION begins if the operation does not fit the value of its key.
 pub const REFUSED_BY_KEY: &str = "quorate: key ";
@@ -59,18 +62,40 @@ pub fn of_code(status: &Status, untouched: bool) -> Failure {
 
 /// Adds the detail to a status, which loses the details that it has.
 pub fn attach(status: &Status, failure: &Failure) -> Status {
-    let detail = Any { type_url: TYPE_URL.to_owned(), value: failure.encode_to_vec().into() };
+    with_details(status, vec![any(TYPE_URL, failure)])
+}
+
+/// Replaces the details of a status by a refusal, and by the [`Failure`] that says that nothing was applied.
+pub fn attach_stream_refusal(status: &Status, refusal: &StreamRefusal) -> Status {
+    let failure = any(TYPE_URL, &of_code(status, true));
+    with_details(status, vec![failure, any(STREAM_REFUSAL_URL, refusal)])
+}
+
+fn any(type_url: &str, message: &impl Message) -> Any {
+    Any { type_url: type_url.to_owned(), value: message.encode_to_vec().into() }
+}
+
+fn with_details(status: &Status, details: Vec<Any>) -> Status {
     let (code, message) = (status.code(), status.message().to_owned());
-    let details = RpcStatus { code: code.into(), message, details: vec![detail] };
+    let details = RpcStatus { code: code.into(), message, details };
     let (details, metadata) = (details.encode_to_vec().into(), status.metadata().clone());
     Status::with_details_and_metadata(code, status.message(), details, metadata)
 }
 
 /// Reads the detail of a status, if the status has it.
 pub fn of_status(status: &Status) -> Option<Failure> {
+    detail(status, TYPE_URL)
+}
+
+/// Reads why the rules of streams refused a call, if they did.
+pub fn stream_refusal(status: &Status) -> Option<StreamRefusal> {
+    detail(status, STREAM_REFUSAL_URL)
+}
+
+fn detail<M: Message + Default>(status: &Status, type_url: &str) -> Option<M> {
     let details = RpcStatus::decode(status.details()).ok()?.details;
-    let detail = details.into_iter().find(|detail| detail.type_url == TYPE_URL)?;
-    Failure::decode(detail.value).ok()
+    let detail = details.into_iter().find(|detail| detail.type_url == type_url)?;
+    M::decode(detail.value).ok()
 }
 
 #[cfg(test)]

@@ -35,6 +35,64 @@ impl v1::Keys {
     }
 }
 
+impl v1::StreamEvent {
+    /// An event without an id, a stream and tags.
+    #[must_use]
+    pub fn new(kind: impl Into<String>, data: impl AsRef<[u8]>) -> Self {
+        Self { r#type: kind.into(), data: copy(data), ..Self::default() }
+    }
+
+    /// The same event in a stream.
+    #[must_use]
+    pub fn in_stream(self, stream: impl Into<String>) -> Self {
+        Self { stream: stream.into(), ..self }
+    }
+
+    /// The same event with an id.
+    #[must_use]
+    pub fn with_id(self, id: impl Into<String>) -> Self {
+        Self { id: id.into(), ..self }
+    }
+
+    /// The same event with a further tag.
+    #[must_use]
+    pub fn with_tag(mut self, tag: impl Into<String>) -> Self {
+        self.tags.push(tag.into());
+        self
+    }
+}
+
+impl v1::StreamSelection {
+    /// All events of the keyspace.
+    #[must_use]
+    pub fn all() -> Self {
+        Self::default()
+    }
+
+    /// The events of these streams.
+    #[must_use]
+    pub fn of<S: Into<String>>(streams: impl IntoIterator<Item = S>) -> Self {
+        Self { streams: streams.into_iter().map(Into::into).collect(), query: Vec::new() }
+    }
+
+    /// Adds an alternative to the query: an event with one of the types, if there are any, and with all tags.
+    #[must_use]
+    pub fn matching(mut self, types: &[&str], tags: &[&str]) -> Self {
+        let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+        self.query.push(v1::StreamQueryItem { types: owned(types), tags: owned(tags) });
+        self
+    }
+}
+
+impl v1::StreamExpectation {
+    /// The stream must have this version; 0 if it must not exist.
+    #[must_use]
+    pub fn version(stream: impl Into<String>, version: u64) -> Self {
+        let state = Some(v1::stream_expectation::State::Version(version));
+        Self { stream: stream.into(), state }
+    }
+}
+
 impl v1::Operation {
     /// Reads a key.
     #[must_use]

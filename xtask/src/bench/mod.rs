@@ -36,6 +36,7 @@ mod progress;
 mod redis;
 mod report;
 mod run;
+mod streams;
 mod syncs;
 mod testbed;
 mod writes;
@@ -58,6 +59,8 @@ enum Command {
     Etcd(Box<EtcdArguments>),
     /// Measure the port for Redis clients against Debian's redis-server.
     Redis(redis::RedisArguments),
+    /// Measure appends to event streams against UmaDB and NATS JetStream.
+    Streams(streams::StreamsArguments),
     /// Answer every call of the key-value service with an empty message (the `null` lines start this themselves).
     #[command(hide = true)]
     NullServer,
@@ -123,6 +126,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     match &arguments.command {
         Command::Etcd(arguments) => run::run(arguments)?,
         Command::Redis(arguments) => redis::run(arguments)?,
+        Command::Streams(arguments) => streams::run(arguments)?,
         Command::NullServer => null_server::serve()?,
     }
     Ok(())

@@ -10,4 +10,5 @@ mod quorum;
 mod replica;
 mod snapshot;
 mod stories;
+mod streams;
 mod swim;

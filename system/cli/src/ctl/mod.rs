@@ -49,6 +49,7 @@ mod role;
 mod semaphore;
 mod service;
 mod snapshot;
+mod stream;
 pub mod suspicion;
 mod txn;
 mod units;
@@ -98,6 +99,9 @@ enum Command {
     #[command(subcommand)]
     Lease(lease::Command),
     Compaction(compaction::Arguments),
+    /// Appends events, reads them and subscribes to them
+    #[command(subcommand)]
+    Stream(Box<stream::Command>),
     /// Lists, adds, drains, removes and replaces members
     #[command(subcommand)]
     Member(member::Command),
@@ -197,6 +201,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Watch(arguments) => watch::run(*arguments, global).await,
         Command::Lease(command) => lease::run(command, global).await,
         Command::Compaction(arguments) => compaction::run(arguments, global).await,
+        Command::Stream(command) => stream::run(*command, global).await,
         Command::Member(command) => member::run(command, global).await,
         Command::Keyspace(command) => keyspace::run(command, global).await,
         Command::Ring(command) => ring::run(command, global).await,

@@ -58,6 +58,11 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::DataNewOperationId => Needs::User,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
         Rpc::RedisExecute => Needs::Keys,
+        Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Needs::Keys,
+        Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Needs::Keys,
+        Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Needs::Keys,
+        Rpc::StreamsCreateGroup | Rpc::StreamsDeleteGroup | Rpc::StreamsListGroups => Needs::Keys,
+        Rpc::StreamsReceive | Rpc::StreamsSettle => Needs::Keys,
         Rpc::ConfigSet
         | Rpc::ConfigGet
         | Rpc::ConfigList
@@ -131,6 +136,7 @@ pub fn is_long(rpc: Rpc) -> bool {
         rpc,
         Rpc::KvRangeStream
             | Rpc::WatchWatch
+            | Rpc::StreamsSubscribe
             | Rpc::DataScan
             | Rpc::DataWatch
             | Rpc::ConfigWatch

@@ -17,6 +17,10 @@ pub struct Expects {
 impl Expects {
     /// `None` for the calls of all other services.
     pub fn of(uri: &Uri) -> Option<Expects> {
+        if let Some(method) = uri.path().strip_prefix("/quorate.v1.Streams/") {
+            let reads = ["Read", "Subscribe", "List", "Get"];
+            return Some(Expects { writes: !reads.iter().any(|verb| method.starts_with(verb)) });
+        }
         let method = uri.path().strip_prefix("/quorate.v1.Data/")?;
         Some(Expects { writes: !matches!(method, "Get" | "Scan" | "Watch" | "NewOperationId") })
     }

@@ -69,7 +69,8 @@ pub async fn run(
     let downgrade = crate::member::downgrade::watch_over(service, config.downgrade_check);
     let rebalance = crate::keyspace::rebalance::watch_over(service);
     let users = crate::access::users::keep_confirmed(service);
-    let state = async { tokio::join!(space, compact, compare, downgrade) };
+    let retention = crate::streams::apply_retention(service);
+    let state = async { tokio::join!(space, compact, compare, downgrade, retention) };
     let discovery = crate::discovery::run(service, config);
     let consul = crate::consul::run(service, config);
     let services = async { tokio::join!(redis, discovery, consul) };

@@ -4518,6 +4518,1750 @@ pub mod redis_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// An event. Ids, streams, types and tags have at most 255 bytes and no control characters.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamEvent {
+    /// Identifies the event in its keyspace, so that an append can be repeated. An event without an id is never recognised as a repetition.
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    /// The stream; empty for an event that belongs to no stream.
+    #[prost(string, tag = "2")]
+    pub stream: ::prost::alloc::string::String,
+    /// What happened, for example "OrderPlaced". Required.
+    #[prost(string, tag = "3")]
+    pub r#type: ::prost::alloc::string::String,
+    /// What the event concerns, for example "customer:7". At most 32.
+    #[prost(string, repeated, tag = "4")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The content.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub data: ::prost::bytes::Bytes,
+    /// Further content, for example a trace id. It may differ in a repetition.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub metadata: ::prost::bytes::Bytes,
+}
+/// An event in the log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamRecord {
+    /// The position in the keyspace.
+    #[prost(uint64, tag = "1")]
+    pub position: u64,
+    /// The version in the stream; 0 for an event without a stream.
+    #[prost(uint64, tag = "2")]
+    pub version: u64,
+    /// The time of the append, in milliseconds since 1970. It never decreases along the log.
+    #[prost(uint64, tag = "3")]
+    pub time_ms: u64,
+    /// The event.
+    #[prost(message, optional, tag = "4")]
+    pub event: ::core::option::Option<StreamEvent>,
+}
+/// Chooses events. An empty selection chooses all events. It has at most 256 names in all.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamSelection {
+    /// The event must be in one of these streams, unless the list is empty.
+    #[prost(string, repeated, tag = "1")]
+    pub streams: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The event must match one of these items, unless the list is empty.
+    #[prost(message, repeated, tag = "2")]
+    pub query: ::prost::alloc::vec::Vec<StreamQueryItem>,
+}
+/// One alternative of a query.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamQueryItem {
+    /// The event must have one of these types, unless the list is empty.
+    #[prost(string, repeated, tag = "1")]
+    pub types: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The event must have all of these tags.
+    #[prost(string, repeated, tag = "2")]
+    pub tags: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// What a stream must be like before an append.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamExpectation {
+    /// The stream. The append need not write to it.
+    #[prost(string, tag = "1")]
+    pub stream: ::prost::alloc::string::String,
+    /// Required.
+    #[prost(oneof = "stream_expectation::State", tags = "2, 3")]
+    pub state: ::core::option::Option<stream_expectation::State>,
+}
+/// Nested message and enum types in `StreamExpectation`.
+pub mod stream_expectation {
+    /// Required.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum State {
+        /// The version of the stream's last event; 0 if the stream must not exist.
+        #[prost(uint64, tag = "2")]
+        Version(u64),
+        /// True: the stream must have had an event. False: the same as version 0.
+        #[prost(bool, tag = "3")]
+        Exists(bool),
+    }
+}
+/// Refuses an append if another append has added an event that the writer's decision depends on.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamCondition {
+    /// The events that the decision depends on.
+    #[prost(message, optional, tag = "1")]
+    pub fail_if_match: ::core::option::Option<StreamSelection>,
+    /// Only events after this position count. Use StreamReadResponse.head of the last page that the writer read.
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+}
+/// How far a process has handled the events of another log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamTracking {
+    /// The name of the other log.
+    #[prost(string, tag = "1")]
+    pub source: ::prost::alloc::string::String,
+    /// The last handled position; 0 for none.
+    #[prost(uint64, tag = "2")]
+    pub position: u64,
+}
+/// The request of Append.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamAppendRequest {
+    /// At most 1,000 events, of any streams. They get consecutive positions. The list may be empty only with `tracking`.
+    #[prost(message, repeated, tag = "1")]
+    pub events: ::prost::alloc::vec::Vec<StreamEvent>,
+    /// All expectations must hold. A stream without an expectation may have any version.
+    #[prost(message, repeated, tag = "2")]
+    pub expected: ::prost::alloc::vec::Vec<StreamExpectation>,
+    /// The condition must hold, if it is set.
+    #[prost(message, optional, tag = "3")]
+    pub condition: ::core::option::Option<StreamCondition>,
+    /// Recorded together with the events. The position must be above the recorded one.
+    #[prost(message, optional, tag = "4")]
+    pub tracking: ::core::option::Option<StreamTracking>,
+}
+/// The response of Append.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamAppendResponse {
+    /// The position of each event.
+    #[prost(uint64, repeated, tag = "1")]
+    pub positions: ::prost::alloc::vec::Vec<u64>,
+    /// The version of each event.
+    #[prost(uint64, repeated, tag = "2")]
+    pub versions: ::prost::alloc::vec::Vec<u64>,
+    /// An earlier call has appended these events.
+    #[prost(bool, tag = "3")]
+    pub duplicate: bool,
+}
+/// The request of Read.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamReadRequest {
+    /// The events to read.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<StreamSelection>,
+    /// Only positions above this one.
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+    /// Only positions below this one; 0 for no bound.
+    #[prost(uint64, tag = "3")]
+    pub before: u64,
+    /// Only versions above this one. The selection must name exactly one stream.
+    #[prost(uint64, tag = "4")]
+    pub after_version: u64,
+    /// Only versions below this one; 0 for no bound. The selection must name exactly one stream.
+    #[prost(uint64, tag = "5")]
+    pub before_version: u64,
+    /// The newest event comes first.
+    #[prost(bool, tag = "6")]
+    pub backwards: bool,
+    /// Most events of the page. 0 and numbers above 1,000 mean 1,000. A page also ends after 1 MiB.
+    #[prost(uint32, tag = "7")]
+    pub limit: u32,
+    /// Skip the events that retention has removed, instead of failing with STREAM_REASON_REMOVED.
+    #[prost(bool, tag = "8")]
+    pub skip_removed: bool,
+}
+/// The response of Read.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamReadResponse {
+    /// The events. The list may be empty although `more` is true.
+    #[prost(message, repeated, tag = "1")]
+    pub records: ::prost::alloc::vec::Vec<StreamRecord>,
+    /// The position of the newest event of the keyspace.
+    #[prost(uint64, tag = "2")]
+    pub head: u64,
+    /// Another page follows.
+    #[prost(bool, tag = "3")]
+    pub more: bool,
+    /// The `after` of the next page, or its `before` when reading backwards.
+    #[prost(uint64, tag = "4")]
+    pub next: u64,
+}
+/// The request of Subscribe.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamSubscribeRequest {
+    /// The events to send.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<StreamSelection>,
+    /// Send the events after this position; 0 for all events. If it is not set, only new events are sent.
+    #[prost(uint64, optional, tag = "2")]
+    pub after: ::core::option::Option<u64>,
+    /// Skip the events that retention has removed, instead of failing with STREAM_REASON_REMOVED.
+    #[prost(bool, tag = "3")]
+    pub skip_removed: bool,
+}
+/// A response of Subscribe.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamSubscribeResponse {
+    /// The next events, by ascending position.
+    #[prost(message, repeated, tag = "1")]
+    pub records: ::prost::alloc::vec::Vec<StreamRecord>,
+    /// All selected events up to this position have been sent. A new subscription at any member continues with it as `after`.
+    #[prost(uint64, tag = "2")]
+    pub position: u64,
+    /// The member has no further events at the moment.
+    #[prost(bool, tag = "3")]
+    pub caught_up: bool,
+}
+/// Which events are removed. A field that is 0 removes nothing.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamRetention {
+    /// Keep this many of the newest events. For the whole log: this many positions.
+    #[prost(uint64, tag = "1")]
+    pub max_count: u64,
+    /// Keep events for this many milliseconds.
+    #[prost(uint64, tag = "2")]
+    pub max_age_ms: u64,
+    /// Remove the events up to this version. For the whole log: up to this position.
+    #[prost(uint64, tag = "3")]
+    pub truncate: u64,
+}
+/// A stream, or the whole log.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamInfo {
+    /// The name; empty for the whole log.
+    #[prost(string, tag = "1")]
+    pub stream: ::prost::alloc::string::String,
+    /// The version of the last event. For the whole log: its position.
+    #[prost(uint64, tag = "2")]
+    pub version: u64,
+    /// The position of the last event.
+    #[prost(uint64, tag = "3")]
+    pub position: u64,
+    /// Retention has removed the events up to this version. For the whole log: up to this position.
+    #[prost(uint64, tag = "4")]
+    pub removed: u64,
+    /// The retention.
+    #[prost(message, optional, tag = "5")]
+    pub retention: ::core::option::Option<StreamRetention>,
+}
+/// The request of List.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamListRequest {
+    /// Only streams whose names start with this text.
+    #[prost(string, tag = "1")]
+    pub prefix: ::prost::alloc::string::String,
+    /// Only streams whose names sort after this one.
+    #[prost(string, tag = "2")]
+    pub after: ::prost::alloc::string::String,
+}
+/// The response of List.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamListResponse {
+    /// At most 1,000 streams, by name.
+    #[prost(message, repeated, tag = "1")]
+    pub streams: ::prost::alloc::vec::Vec<StreamInfo>,
+    /// More streams follow.
+    #[prost(bool, tag = "2")]
+    pub more: bool,
+    /// The whole log.
+    #[prost(message, optional, tag = "3")]
+    pub log: ::core::option::Option<StreamInfo>,
+}
+/// The request of Retain.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamRetainRequest {
+    /// The stream; empty for the whole log.
+    #[prost(string, tag = "1")]
+    pub stream: ::prost::alloc::string::String,
+    /// The new retention. The call removes up to 256 events, and the leader removes the others afterwards.
+    #[prost(message, optional, tag = "2")]
+    pub retention: ::core::option::Option<StreamRetention>,
+}
+/// The response of Retain.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamRetainResponse {}
+/// The state of an aggregate.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamSnapshot {
+    /// The version of the last event that the state includes.
+    #[prost(uint64, tag = "1")]
+    pub version: u64,
+    /// The state.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub data: ::prost::bytes::Bytes,
+}
+/// The request of SaveSnapshot.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamSaveSnapshotRequest {
+    /// The stream of the aggregate.
+    #[prost(string, tag = "1")]
+    pub stream: ::prost::alloc::string::String,
+    /// The snapshot. The stream must have reached its version.
+    #[prost(message, optional, tag = "2")]
+    pub snapshot: ::core::option::Option<StreamSnapshot>,
+}
+/// The response of SaveSnapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamSaveSnapshotResponse {
+    /// False if the stream has a newer snapshot, which stays.
+    #[prost(bool, tag = "1")]
+    pub saved: bool,
+}
+/// The request of GetSnapshot.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamGetSnapshotRequest {
+    /// The stream of the aggregate.
+    #[prost(string, tag = "1")]
+    pub stream: ::prost::alloc::string::String,
+}
+/// The response of GetSnapshot.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamGetSnapshotResponse {
+    /// Not set if the stream has no snapshot.
+    #[prost(message, optional, tag = "1")]
+    pub snapshot: ::core::option::Option<StreamSnapshot>,
+}
+/// The request of GetTracking.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamGetTrackingRequest {
+    /// The name of the other log.
+    #[prost(string, tag = "1")]
+    pub source: ::prost::alloc::string::String,
+}
+/// The settings of a consumer group.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamGroupSettings {
+    /// The events of the group.
+    #[prost(message, optional, tag = "1")]
+    pub selection: ::core::option::Option<StreamSelection>,
+    /// The group begins after this position.
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+    /// An event is parked after this many deliveries without an acknowledgement. 0 means 10.
+    #[prost(uint32, tag = "3")]
+    pub max_attempts: u32,
+    /// Another consumer may get an event that was not settled within this time. 0 means 30,000.
+    #[prost(uint64, tag = "4")]
+    pub ack_timeout_ms: u64,
+    /// Skip the events that retention has removed, instead of failing with STREAM_REASON_REMOVED.
+    #[prost(bool, tag = "5")]
+    pub skip_removed: bool,
+}
+/// An event that a group does not deliver until it is replayed.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamParked {
+    /// The position of the event.
+    #[prost(uint64, tag = "1")]
+    pub position: u64,
+    /// Why the event was parked.
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+}
+/// A consumer group.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamGroup {
+    /// The name.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// The settings.
+    #[prost(message, optional, tag = "2")]
+    pub settings: ::core::option::Option<StreamGroupSettings>,
+    /// Every event of the group up to this position is acknowledged. A parked event keeps the checkpoint below its position.
+    #[prost(uint64, tag = "3")]
+    pub checkpoint: u64,
+    /// The group has looked for events up to this position.
+    #[prost(uint64, tag = "4")]
+    pub cursor: u64,
+    /// The number of events that were delivered or replayed, and are neither acknowledged nor parked.
+    #[prost(uint64, tag = "5")]
+    pub pending: u64,
+    /// The number of parked events.
+    #[prost(uint64, tag = "6")]
+    pub parked: u64,
+}
+/// The request of CreateGroup.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamCreateGroupRequest {
+    /// The name, without a slash.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// The settings.
+    #[prost(message, optional, tag = "2")]
+    pub settings: ::core::option::Option<StreamGroupSettings>,
+}
+/// The request of DeleteGroup.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamDeleteGroupRequest {
+    /// The name.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+}
+/// The response of DeleteGroup.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamDeleteGroupResponse {}
+/// The request of ListGroups.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamListGroupsRequest {
+    /// Only this group, with its parked events; empty for all groups.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// Only groups whose names sort after this one.
+    #[prost(string, tag = "2")]
+    pub after: ::prost::alloc::string::String,
+}
+/// The response of ListGroups.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamListGroupsResponse {
+    /// At most 100 groups, by name.
+    #[prost(message, repeated, tag = "1")]
+    pub groups: ::prost::alloc::vec::Vec<StreamGroup>,
+    /// More groups follow.
+    #[prost(bool, tag = "2")]
+    pub more: bool,
+    /// The parked events of the group that the request names.
+    #[prost(message, repeated, tag = "3")]
+    pub parked: ::prost::alloc::vec::Vec<StreamParked>,
+}
+/// The request of Receive.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamReceiveRequest {
+    /// The group.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// The lease that identifies the consumer. When the lease ends, other consumers get its events at once.
+    #[prost(int64, tag = "2")]
+    pub lease: i64,
+    /// Most events. 0 means 1; the maximum is 1,000.
+    #[prost(uint32, tag = "3")]
+    pub limit: u32,
+    /// Wait this long for an event; at most 60,000.
+    #[prost(uint32, tag = "4")]
+    pub wait_ms: u32,
+}
+/// An event for a consumer.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamDelivery {
+    /// The event.
+    #[prost(message, optional, tag = "1")]
+    pub record: ::core::option::Option<StreamRecord>,
+    /// 1 for the first delivery of the event, and for the first one after a replay.
+    #[prost(uint32, tag = "2")]
+    pub attempt: u32,
+}
+/// The response of Receive.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct StreamReceiveResponse {
+    /// The events, by ascending position.
+    #[prost(message, repeated, tag = "1")]
+    pub deliveries: ::prost::alloc::vec::Vec<StreamDelivery>,
+}
+/// The request of Settle. Positions that are in another state than the field requires are ignored, so the call can be repeated.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamSettleRequest {
+    /// The group.
+    #[prost(string, tag = "1")]
+    pub group: ::prost::alloc::string::String,
+    /// The lease of the consumer. Only `release` and `park` need it.
+    #[prost(int64, tag = "2")]
+    pub lease: i64,
+    /// Pending or parked events that need no further delivery.
+    #[prost(uint64, repeated, tag = "3")]
+    pub acknowledge: ::prost::alloc::vec::Vec<u64>,
+    /// Events of this consumer that any consumer may get again.
+    #[prost(uint64, repeated, tag = "4")]
+    pub release: ::prost::alloc::vec::Vec<u64>,
+    /// Events of this consumer that the group must not deliver until they are replayed.
+    #[prost(uint64, repeated, tag = "5")]
+    pub park: ::prost::alloc::vec::Vec<u64>,
+    /// Why the events are parked; at most 255 bytes.
+    #[prost(string, tag = "6")]
+    pub reason: ::prost::alloc::string::String,
+    /// Parked events that the group must deliver again.
+    #[prost(uint64, repeated, tag = "7")]
+    pub replay: ::prost::alloc::vec::Vec<u64>,
+}
+/// A detail of a failed call.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StreamRefusal {
+    /// The reason, which explains the other fields.
+    #[prost(enumeration = "StreamReason", tag = "1")]
+    pub reason: i32,
+    /// A stream, a source or an event id.
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    /// A version or a position.
+    #[prost(uint64, tag = "3")]
+    pub number: u64,
+}
+/// Why the rules of streams refused a call. The call changed nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum StreamReason {
+    /// Never sent.
+    Unspecified = 0,
+    /// ABORTED: `name` is a stream whose expectation does not hold, and `number` is its version.
+    WrongVersion = 1,
+    /// ABORTED: `number` is the position of an event that matches the condition.
+    ConditionFailed = 2,
+    /// ABORTED: `name` is the source, and `number` its recorded position.
+    AlreadyTracked = 3,
+    /// ALREADY_EXISTS: some events of the append are in the log and others are not. `name` is a known id.
+    PartlyKnown = 4,
+    /// ALREADY_EXISTS: `name` is the id of an event with another stream, type, data or other tags.
+    IdReused = 5,
+    /// OUT_OF_RANGE: retention has removed events that the call needs, up to the position `number`.
+    Removed = 6,
+}
+impl StreamReason {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "STREAM_REASON_UNSPECIFIED",
+            Self::WrongVersion => "STREAM_REASON_WRONG_VERSION",
+            Self::ConditionFailed => "STREAM_REASON_CONDITION_FAILED",
+            Self::AlreadyTracked => "STREAM_REASON_ALREADY_TRACKED",
+            Self::PartlyKnown => "STREAM_REASON_PARTLY_KNOWN",
+            Self::IdReused => "STREAM_REASON_ID_REUSED",
+            Self::Removed => "STREAM_REASON_REMOVED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "STREAM_REASON_UNSPECIFIED" => Some(Self::Unspecified),
+            "STREAM_REASON_WRONG_VERSION" => Some(Self::WrongVersion),
+            "STREAM_REASON_CONDITION_FAILED" => Some(Self::ConditionFailed),
+            "STREAM_REASON_ALREADY_TRACKED" => Some(Self::AlreadyTracked),
+            "STREAM_REASON_PARTLY_KNOWN" => Some(Self::PartlyKnown),
+            "STREAM_REASON_ID_REUSED" => Some(Self::IdReused),
+            "STREAM_REASON_REMOVED" => Some(Self::Removed),
+            _ => None,
+        }
+    }
+}
+/// Generated client implementations.
+pub mod streams_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Appends events, reads them, and distributes them to consumers. A call concerns the keyspace in the metadata "quorate-keyspace: NAME".
+    ///
+    /// All events of a keyspace have one order, with the positions 1, 2, 3. The events of one stream also have the versions 1, 2, 3. Every read
+    /// is linearizable. A failed call has a Failure among its details, as in the service Data. A call that the rules of streams refuse also has a
+    /// StreamRefusal.
+    #[derive(Debug, Clone)]
+    pub struct StreamsClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> StreamsClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> StreamsClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            StreamsClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Appends all events or none. If all event ids are known, the call changes nothing and returns the original positions.
+        pub async fn append(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamAppendRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamAppendResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/Append",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Streams", "Append"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reads one page of events.
+        pub async fn read(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamReadRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamReadResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Streams/Read");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Streams", "Read"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Sends the stored events after a position, and then each new event. The first response comes at once.
+        pub async fn subscribe(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamSubscribeRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::StreamSubscribeResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/Subscribe",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "Subscribe"));
+            self.inner.server_streaming(req, path, codec).await
+        }
+        /// Lists streams with their versions.
+        pub async fn list(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamListRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamListResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Streams/List");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Streams", "List"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Replaces the retention of a stream, or of the whole log.
+        pub async fn retain(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamRetainRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamRetainResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/Retain",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Streams", "Retain"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Stores the state of an aggregate, unless its stream has a newer snapshot.
+        pub async fn save_snapshot(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamSaveSnapshotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamSaveSnapshotResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/SaveSnapshot",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "SaveSnapshot"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reads the newest snapshot of a stream.
+        pub async fn get_snapshot(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamGetSnapshotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamGetSnapshotResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/GetSnapshot",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "GetSnapshot"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Reads the position that appends have recorded for a source.
+        pub async fn get_tracking(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamGetTrackingRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamTracking>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/GetTracking",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "GetTracking"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Creates a consumer group. The call changes nothing if the group exists with the same settings.
+        pub async fn create_group(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamCreateGroupRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamGroup>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/CreateGroup",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "CreateGroup"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Deletes a consumer group with its checkpoint and its list of parked events.
+        pub async fn delete_group(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamDeleteGroupRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamDeleteGroupResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/DeleteGroup",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "DeleteGroup"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Lists consumer groups, or describes one.
+        pub async fn list_groups(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamListGroupsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamListGroupsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/ListGroups",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "ListGroups"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Gives events of a group to one consumer. The events that this consumer has not settled come again.
+        pub async fn receive(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamReceiveRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamReceiveResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/Receive",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Streams", "Receive"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Acknowledges, releases, parks or replays events of a group.
+        pub async fn settle(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StreamSettleRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamGroup>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Streams/Settle",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Streams", "Settle"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod streams_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with StreamsServer.
+    #[async_trait]
+    pub trait Streams: std::marker::Send + std::marker::Sync + 'static {
+        /// Appends all events or none. If all event ids are known, the call changes nothing and returns the original positions.
+        async fn append(
+            &self,
+            request: tonic::Request<super::StreamAppendRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamAppendResponse>,
+            tonic::Status,
+        >;
+        /// Reads one page of events.
+        async fn read(
+            &self,
+            request: tonic::Request<super::StreamReadRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamReadResponse>,
+            tonic::Status,
+        >;
+        /// Server streaming response type for the Subscribe method.
+        type SubscribeStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::StreamSubscribeResponse, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Sends the stored events after a position, and then each new event. The first response comes at once.
+        async fn subscribe(
+            &self,
+            request: tonic::Request<super::StreamSubscribeRequest>,
+        ) -> std::result::Result<tonic::Response<Self::SubscribeStream>, tonic::Status>;
+        /// Lists streams with their versions.
+        async fn list(
+            &self,
+            request: tonic::Request<super::StreamListRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamListResponse>,
+            tonic::Status,
+        >;
+        /// Replaces the retention of a stream, or of the whole log.
+        async fn retain(
+            &self,
+            request: tonic::Request<super::StreamRetainRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamRetainResponse>,
+            tonic::Status,
+        >;
+        /// Stores the state of an aggregate, unless its stream has a newer snapshot.
+        async fn save_snapshot(
+            &self,
+            request: tonic::Request<super::StreamSaveSnapshotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamSaveSnapshotResponse>,
+            tonic::Status,
+        >;
+        /// Reads the newest snapshot of a stream.
+        async fn get_snapshot(
+            &self,
+            request: tonic::Request<super::StreamGetSnapshotRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamGetSnapshotResponse>,
+            tonic::Status,
+        >;
+        /// Reads the position that appends have recorded for a source.
+        async fn get_tracking(
+            &self,
+            request: tonic::Request<super::StreamGetTrackingRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamTracking>, tonic::Status>;
+        /// Creates a consumer group. The call changes nothing if the group exists with the same settings.
+        async fn create_group(
+            &self,
+            request: tonic::Request<super::StreamCreateGroupRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamGroup>, tonic::Status>;
+        /// Deletes a consumer group with its checkpoint and its list of parked events.
+        async fn delete_group(
+            &self,
+            request: tonic::Request<super::StreamDeleteGroupRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamDeleteGroupResponse>,
+            tonic::Status,
+        >;
+        /// Lists consumer groups, or describes one.
+        async fn list_groups(
+            &self,
+            request: tonic::Request<super::StreamListGroupsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamListGroupsResponse>,
+            tonic::Status,
+        >;
+        /// Gives events of a group to one consumer. The events that this consumer has not settled come again.
+        async fn receive(
+            &self,
+            request: tonic::Request<super::StreamReceiveRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StreamReceiveResponse>,
+            tonic::Status,
+        >;
+        /// Acknowledges, releases, parks or replays events of a group.
+        async fn settle(
+            &self,
+            request: tonic::Request<super::StreamSettleRequest>,
+        ) -> std::result::Result<tonic::Response<super::StreamGroup>, tonic::Status>;
+    }
+    /// Appends events, reads them, and distributes them to consumers. A call concerns the keyspace in the metadata "quorate-keyspace: NAME".
+    ///
+    /// All events of a keyspace have one order, with the positions 1, 2, 3. The events of one stream also have the versions 1, 2, 3. Every read
+    /// is linearizable. A failed call has a Failure among its details, as in the service Data. A call that the rules of streams refuse also has a
+    /// StreamRefusal.
+    #[derive(Debug)]
+    pub struct StreamsServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> StreamsServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for StreamsServer<T>
+    where
+        T: Streams,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Streams/Append" => {
+                    #[allow(non_camel_case_types)]
+                    struct AppendSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamAppendRequest>
+                    for AppendSvc<T> {
+                        type Response = super::StreamAppendResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamAppendRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::append(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AppendSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/Read" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamReadRequest>
+                    for ReadSvc<T> {
+                        type Response = super::StreamReadResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamReadRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::read(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/Subscribe" => {
+                    #[allow(non_camel_case_types)]
+                    struct SubscribeSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::ServerStreamingService<
+                        super::StreamSubscribeRequest,
+                    > for SubscribeSvc<T> {
+                        type Response = super::StreamSubscribeResponse;
+                        type ResponseStream = T::SubscribeStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamSubscribeRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::subscribe(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SubscribeSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/List" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamListRequest>
+                    for ListSvc<T> {
+                        type Response = super::StreamListResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamListRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::list(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/Retain" => {
+                    #[allow(non_camel_case_types)]
+                    struct RetainSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamRetainRequest>
+                    for RetainSvc<T> {
+                        type Response = super::StreamRetainResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamRetainRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::retain(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RetainSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/SaveSnapshot" => {
+                    #[allow(non_camel_case_types)]
+                    struct SaveSnapshotSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamSaveSnapshotRequest>
+                    for SaveSnapshotSvc<T> {
+                        type Response = super::StreamSaveSnapshotResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamSaveSnapshotRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::save_snapshot(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SaveSnapshotSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/GetSnapshot" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetSnapshotSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamGetSnapshotRequest>
+                    for GetSnapshotSvc<T> {
+                        type Response = super::StreamGetSnapshotResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamGetSnapshotRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::get_snapshot(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetSnapshotSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/GetTracking" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetTrackingSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamGetTrackingRequest>
+                    for GetTrackingSvc<T> {
+                        type Response = super::StreamTracking;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamGetTrackingRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::get_tracking(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetTrackingSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/CreateGroup" => {
+                    #[allow(non_camel_case_types)]
+                    struct CreateGroupSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamCreateGroupRequest>
+                    for CreateGroupSvc<T> {
+                        type Response = super::StreamGroup;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamCreateGroupRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::create_group(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CreateGroupSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/DeleteGroup" => {
+                    #[allow(non_camel_case_types)]
+                    struct DeleteGroupSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamDeleteGroupRequest>
+                    for DeleteGroupSvc<T> {
+                        type Response = super::StreamDeleteGroupResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamDeleteGroupRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::delete_group(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DeleteGroupSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/ListGroups" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListGroupsSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamListGroupsRequest>
+                    for ListGroupsSvc<T> {
+                        type Response = super::StreamListGroupsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamListGroupsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::list_groups(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListGroupsSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/Receive" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReceiveSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamReceiveRequest>
+                    for ReceiveSvc<T> {
+                        type Response = super::StreamReceiveResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamReceiveRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::receive(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReceiveSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Streams/Settle" => {
+                    #[allow(non_camel_case_types)]
+                    struct SettleSvc<T: Streams>(pub Arc<T>);
+                    impl<
+                        T: Streams,
+                    > tonic::server::UnaryService<super::StreamSettleRequest>
+                    for SettleSvc<T> {
+                        type Response = super::StreamGroup;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StreamSettleRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Streams>::settle(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SettleSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for StreamsServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Streams";
+    impl<T> tonic::server::NamedService for StreamsServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
 /// A request.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ConfigSetRequest {}

@@ -147,6 +147,32 @@ pub enum Rpc {
     BackupSave,
     /// `/quorate.v1.Redis/Execute`
     RedisExecute,
+    /// `/quorate.v1.Streams/Append`
+    StreamsAppend,
+    /// `/quorate.v1.Streams/Read`
+    StreamsRead,
+    /// `/quorate.v1.Streams/Subscribe`
+    StreamsSubscribe,
+    /// `/quorate.v1.Streams/List`
+    StreamsList,
+    /// `/quorate.v1.Streams/Retain`
+    StreamsRetain,
+    /// `/quorate.v1.Streams/SaveSnapshot`
+    StreamsSaveSnapshot,
+    /// `/quorate.v1.Streams/GetSnapshot`
+    StreamsGetSnapshot,
+    /// `/quorate.v1.Streams/GetTracking`
+    StreamsGetTracking,
+    /// `/quorate.v1.Streams/CreateGroup`
+    StreamsCreateGroup,
+    /// `/quorate.v1.Streams/DeleteGroup`
+    StreamsDeleteGroup,
+    /// `/quorate.v1.Streams/ListGroups`
+    StreamsListGroups,
+    /// `/quorate.v1.Streams/Receive`
+    StreamsReceive,
+    /// `/quorate.v1.Streams/Settle`
+    StreamsSettle,
     /// `/quorate.v1.Config/Set`
     ConfigSet,
     /// `/quorate.v1.Config/Get`
@@ -181,7 +207,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 88] = [
+    pub const ALL: [Rpc; 101] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -255,6 +281,19 @@ impl Rpc {
         Rpc::GossipAvoid,
         Rpc::BackupSave,
         Rpc::RedisExecute,
+        Rpc::StreamsAppend,
+        Rpc::StreamsRead,
+        Rpc::StreamsSubscribe,
+        Rpc::StreamsList,
+        Rpc::StreamsRetain,
+        Rpc::StreamsSaveSnapshot,
+        Rpc::StreamsGetSnapshot,
+        Rpc::StreamsGetTracking,
+        Rpc::StreamsCreateGroup,
+        Rpc::StreamsDeleteGroup,
+        Rpc::StreamsListGroups,
+        Rpc::StreamsReceive,
+        Rpc::StreamsSettle,
         Rpc::ConfigSet,
         Rpc::ConfigGet,
         Rpc::ConfigList,
@@ -348,6 +387,19 @@ impl Rpc {
             "/quorate.v1.Gossip/Avoid" => Some(Rpc::GossipAvoid),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
+            "/quorate.v1.Streams/Append" => Some(Rpc::StreamsAppend),
+            "/quorate.v1.Streams/Read" => Some(Rpc::StreamsRead),
+            "/quorate.v1.Streams/Subscribe" => Some(Rpc::StreamsSubscribe),
+            "/quorate.v1.Streams/List" => Some(Rpc::StreamsList),
+            "/quorate.v1.Streams/Retain" => Some(Rpc::StreamsRetain),
+            "/quorate.v1.Streams/SaveSnapshot" => Some(Rpc::StreamsSaveSnapshot),
+            "/quorate.v1.Streams/GetSnapshot" => Some(Rpc::StreamsGetSnapshot),
+            "/quorate.v1.Streams/GetTracking" => Some(Rpc::StreamsGetTracking),
+            "/quorate.v1.Streams/CreateGroup" => Some(Rpc::StreamsCreateGroup),
+            "/quorate.v1.Streams/DeleteGroup" => Some(Rpc::StreamsDeleteGroup),
+            "/quorate.v1.Streams/ListGroups" => Some(Rpc::StreamsListGroups),
+            "/quorate.v1.Streams/Receive" => Some(Rpc::StreamsReceive),
+            "/quorate.v1.Streams/Settle" => Some(Rpc::StreamsSettle),
             "/quorate.v1.Config/Set" => Some(Rpc::ConfigSet),
             "/quorate.v1.Config/Get" => Some(Rpc::ConfigGet),
             "/quorate.v1.Config/List" => Some(Rpc::ConfigList),
@@ -443,6 +495,19 @@ impl Rpc {
             Rpc::GossipAvoid => "/quorate.v1.Gossip/Avoid",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
+            Rpc::StreamsAppend => "/quorate.v1.Streams/Append",
+            Rpc::StreamsRead => "/quorate.v1.Streams/Read",
+            Rpc::StreamsSubscribe => "/quorate.v1.Streams/Subscribe",
+            Rpc::StreamsList => "/quorate.v1.Streams/List",
+            Rpc::StreamsRetain => "/quorate.v1.Streams/Retain",
+            Rpc::StreamsSaveSnapshot => "/quorate.v1.Streams/SaveSnapshot",
+            Rpc::StreamsGetSnapshot => "/quorate.v1.Streams/GetSnapshot",
+            Rpc::StreamsGetTracking => "/quorate.v1.Streams/GetTracking",
+            Rpc::StreamsCreateGroup => "/quorate.v1.Streams/CreateGroup",
+            Rpc::StreamsDeleteGroup => "/quorate.v1.Streams/DeleteGroup",
+            Rpc::StreamsListGroups => "/quorate.v1.Streams/ListGroups",
+            Rpc::StreamsReceive => "/quorate.v1.Streams/Receive",
+            Rpc::StreamsSettle => "/quorate.v1.Streams/Settle",
             Rpc::ConfigSet => "/quorate.v1.Config/Set",
             Rpc::ConfigGet => "/quorate.v1.Config/Get",
             Rpc::ConfigList => "/quorate.v1.Config/List",

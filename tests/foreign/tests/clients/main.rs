@@ -19,6 +19,7 @@ mod crate_kv;
 mod crate_watch_lease;
 mod etcdctl_admin;
 mod etcdctl_kv;
+mod eventsourcing;
 mod go_client;
 mod harness;
 mod node_etcd3;

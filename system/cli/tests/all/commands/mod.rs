@@ -6,7 +6,7 @@ mod backup_keyspaces;
 mod check;
 pub mod common;
 mod conflicts;
-mod ctl;
+pub mod ctl;
 mod eventual;
 mod keyspaces;
 mod no_mutants;

@@ -59,6 +59,11 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
         Rpc::RedisExecute => Takes::Rights,
+        Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
+        Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
+        Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
+        Rpc::StreamsCreateGroup | Rpc::StreamsDeleteGroup | Rpc::StreamsListGroups => Takes::Rights,
+        Rpc::StreamsReceive | Rpc::StreamsSettle => Takes::Rights,
 Rpc::ConfigSet | Rpc::ConfigGet | Rpc::ConfigList | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete | Rpc::ConfigWatch => Takes::Rights,
 Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
         Rpc::KvRange
@@ -164,6 +169,7 @@ async fn kv(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::KvCompact => client.compact(1, false).await.map(drop),
         Rpc::WatchWatch => watch(client).await,
         Rpc::RedisExecute => crate::redis::execute(client, "GET t/k").await.map(drop),
+        _ if rpc.path().contains(".Streams/") => crate::services::streams::call(client, rpc).await,
         other => cluster(client, other).await,
     }
 }

@@ -4,4 +4,6 @@ pub mod config;
 pub mod consul;
 pub mod discovery;
 pub mod dns;
+pub mod streams;
+pub mod streams_faults;
 pub mod sync;

@@ -3,7 +3,7 @@
 use crate::front::call_bodies::ResponseBody;
 use http::{HeaderValue, Response, StatusCode};
 use http_body_util::{BodyExt, Full};
-use quorate_wire::failure::TYPE_URL;
+use quorate_wire::failure::{STREAM_REFUSAL_URL, TYPE_URL};
 use quorate_wire::native::v1::Failure;
 use tonic::{Code, Status};
 
@@ -35,7 +35,13 @@ pub fn said(status: &Status) -> serde_json::Value {
         let Failure { retry, .. } = failure;
         let outcome = failure.outcome().as_str_name();
         let detail = serde_json::json!({ "@type": TYPE_URL, "outcome": outcome, "retry": retry });
-        said["details"] = serde_json::Value::Array(vec![detail]);
+        let refusal = quorate_wire::failure::stream_refusal(status).map(|refusal| {
+            let (reason, number) = (refusal.reason().as_str_name(), refusal.number.to_string());
+            serde_json::json!({
+                "@type": STREAM_REFUSAL_URL, "reason": reason, "name": refusal.name, "number": number
+            })
+        });
+        said["details"] = [detail].into_iter().chain(refusal).collect();
     }
     said
 }

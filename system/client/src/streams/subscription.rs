@@ -1,0 +1,248 @@
+//! Subscriptions, which continue after the last received position when a member fails.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use quorate_wire::native::v1 as pb;
+use quorate_wire::native::v1::streams_client::StreamsClient;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tonic::Streaming;
+
+use super::{PAUSE, StreamError, Streams};
+use crate::call::wants_new_token;
+use crate::opener::{Opener, Opens, is_final};
+use crate::picker::Slot;
+use crate::{Client, Error};
+
+type Batch = pb::StreamSubscribeResponse;
+
+/// The selected events by ascending position, each of them once.
+#[derive(Debug)]
+pub struct Subscription {
+    source: Source,
+    /// The events that were received and not yet returned.
+    records: VecDeque<pb::StreamRecord>,
+    /// The position of the last received batch, and whether that batch had caught up.
+    received: (u64, bool),
+    /// [`Subscription::next_batch`] has not returned the first batch yet.
+    is_new: bool,
+}
+
+#[derive(Debug)]
+enum Source {
+    One(Box<OneMember>),
+    Any(AnyMember),
+}
+
+impl Streams {
+    /// Subscribes at one member at a time, and returns when that member has answered.
+    ///
+    /// # Errors
+    /// As [`Subscription::next`].
+    pub async fn subscribe(
+        &self,
+        request: pb::StreamSubscribeRequest,
+    ) -> Result<Subscription, StreamError> {
+        let mut member = OneMember::new(&self.client, request);
+        let first = member.next().await?;
+        Ok(Subscription::new(Source::One(Box::new(member)), first))
+    }
+
+    /// Subscribes at all endpoints at once, and takes each event from the member that sends it first. A slow or frozen member then causes
+    /// no delay. Each event crosses the network once for each endpoint.
+    ///
+    /// # Errors
+    /// The subscription has failed at every endpoint.
+    pub async fn subscribe_any(
+        &self,
+        request: pb::StreamSubscribeRequest,
+    ) -> Result<Subscription, StreamError> {
+        let after = match request.after {
+            Some(after) => after,
+            // The members would choose different heads.
+            None => self.subscribe(request.clone()).await?.position(),
+        };
+        let endpoints = &self.client.options().endpoints;
+        let (sender, batches) = mpsc::channel(1);
+        let (position, mut tasks) = (Arc::new(AtomicU64::new(after)), JoinSet::new());
+        for (index, endpoint) in endpoints.iter().enumerate() {
+            let (client, request) = (self.client.only(endpoint)?, request.clone());
+            tasks.spawn(follow(client, request, position.clone(), index, sender.clone()));
+        }
+        let mut any = AnyMember { tasks, batches, position, failed: BTreeSet::new() };
+        let first = any.next().await?;
+        Ok(Subscription::new(Source::Any(any), first))
+    }
+}
+
+impl Subscription {
+    fn new(source: Source, first: Batch) -> Self {
+        let received = (first.position, first.caught_up);
+        Self { source, records: first.records.into(), received, is_new: true }
+    }
+
+    /// Waits for the next event. Dropping the future loses no event.
+    ///
+    /// # Errors
+    /// Retention has removed the next event, a right is missing, or no member can be reached. A further call tries again.
+    pub async fn next(&mut self) -> Result<pb::StreamRecord, StreamError> {
+        loop {
+            if let Some(record) = self.records.pop_front() {
+                return Ok(record);
+            }
+            self.receive().await?;
+        }
+    }
+
+    /// Waits for the next events. A batch without events says that the position has moved, or that the subscription has caught up.
+    ///
+    /// # Errors
+    /// As [`Subscription::next`].
+    pub async fn next_batch(&mut self) -> Result<Batch, StreamError> {
+        if !std::mem::take(&mut self.is_new) && self.records.is_empty() {
+            self.receive().await?;
+        }
+        let (position, caught_up) = self.received;
+        Ok(Batch { records: std::mem::take(&mut self.records).into(), position, caught_up })
+    }
+
+    /// All selected events up to this position have been returned. A new subscription continues after it.
+    #[must_use]
+    pub fn position(&self) -> u64 {
+        self.records.front().map_or(self.received.0, |next| next.position - 1)
+    }
+
+    async fn receive(&mut self) -> Result<(), StreamError> {
+        let batch = match &mut self.source {
+            Source::One(member) => member.next().await?,
+            Source::Any(members) => members.next().await?,
+        };
+        (self.records, self.received) = (batch.records.into(), (batch.position, batch.caught_up));
+        Ok(())
+    }
+}
+
+impl Opens for pb::StreamSubscribeRequest {
+    type Stream = Streaming<Batch>;
+
+    async fn open_at(&self, client: &Client, slot: &Slot) -> Result<Self::Stream, Error> {
+        let open = || async {
+            let request = client.request(slot, self.clone()).await?;
+            let limit = client.options().max_answer_bytes;
+            let mut service =
+                StreamsClient::new(slot.channel.clone()).max_decoding_message_size(limit);
+            let opened = service.subscribe(request).await;
+            opened.map(tonic::Response::into_inner).map_err(|status| Error::of(&status, &slot.name))
+        };
+        match open().await {
+            // A subscription may outlive the token with which it began.
+            Err(error) if wants_new_token(&error) && client.forget_token() => open().await,
+            opened => opened,
+        }
+    }
+}
+
+/// A subscription at one member at a time.
+#[derive(Debug)]
+struct OneMember {
+    /// The request for the events that have not been received.
+    request: pb::StreamSubscribeRequest,
+    opener: Opener<pb::StreamSubscribeRequest>,
+    stream: Option<Streaming<Batch>>,
+    has_begun: bool,
+}
+
+impl OneMember {
+    fn new(client: &Client, request: pb::StreamSubscribeRequest) -> Self {
+        Self { request, opener: Opener::new(client), stream: None, has_begun: false }
+    }
+
+    async fn next(&mut self) -> Result<Batch, StreamError> {
+        loop {
+            let Some(stream) = &mut self.stream else {
+                let opened = self.opener.open(&self.request, self.has_begun).await;
+                // The next call gets all its attempts again.
+                self.stream = Some(opened.inspect_err(|_| self.opener.has_answered())?);
+                continue;
+            };
+            let status = match stream.message().await {
+                Ok(Some(batch)) => {
+                    self.opener.has_answered();
+                    (self.request.after, self.has_begun) = (Some(batch.position), true);
+                    return Ok(batch);
+                }
+                Ok(None) => tonic::Status::unavailable("the member has ended the subscription"),
+                Err(status) => status,
+            };
+            self.stream = None;
+            let error = Error::of(&status, "a member");
+            if is_final(&error) {
+                return Err(StreamError::refusal_in(&status).unwrap_or(error.into()));
+            }
+        }
+    }
+}
+
+/// A batch or an error, with the index of its endpoint.
+type Report = (usize, Result<Batch, StreamError>);
+
+/// Subscriptions at all endpoints. Each member sends the same events without a gap, so a position suffices to drop repetitions.
+#[derive(Debug)]
+struct AnyMember {
+    /// One task for each endpoint. Dropping the set ends them.
+    tasks: JoinSet<()>,
+    batches: mpsc::Receiver<Report>,
+    /// The highest position that any member has reached.
+    position: Arc<AtomicU64>,
+    /// The endpoints whose last report was an error.
+    failed: BTreeSet<usize>,
+}
+
+impl AnyMember {
+    async fn next(&mut self) -> Result<Batch, StreamError> {
+        loop {
+            let stopped =
+                || Error::Settings("the runtime of the subscription has stopped".to_owned());
+            match self.batches.recv().await.ok_or_else(stopped)? {
+                (index, Ok(mut batch)) => {
+                    self.failed.remove(&index);
+                    let known = self.position.fetch_max(batch.position, Ordering::Relaxed);
+                    batch.records.retain(|record| record.position > known);
+                    if batch.position >= known {
+                        return Ok(batch);
+                    }
+                }
+                (index, Err(error)) => {
+                    self.failed.insert(index);
+                    if self.failed.len() == self.tasks.len() {
+                        return Err(error);
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Reports what one member sends. After an error it begins again at the position that the fastest member has reached.
+async fn follow(
+    client: Client,
+    mut request: pb::StreamSubscribeRequest,
+    position: Arc<AtomicU64>,
+    index: usize,
+    reports: mpsc::Sender<Report>,
+) {
+    loop {
+        request.after = Some(position.load(Ordering::Relaxed));
+        let (mut member, mut has_failed) = (OneMember::new(&client, request.clone()), false);
+        while !has_failed {
+            let batch = member.next().await;
+            has_failed = batch.is_err();
+            if reports.send((index, batch)).await.is_err() {
+                return;
+            }
+        }
+        tokio::time::sleep(10 * PAUSE).await;
+    }
+}

@@ -1,0 +1,235 @@
+//! Commits the changes of a keyspace's log one after the other, and all waiting appends together.
+//!
+//! A keyspace has at most one transaction in flight at a member. The appends that arrive meanwhile form the next one. A batch is decided
+//! on the member's newest view without a read index: its commit proves that the view had the newest log.
+
+use super::convert::refused;
+use super::now_ms;
+use crate::errors::{self, mismatch, settled};
+use crate::service::Service;
+use crate::transact::not_applied;
+use quorate_host::{GroupId, MAX_PENDING, View};
+use quorate_store::{Action, Answer, Caller, Fence, Txn};
+use quorate_streams::{Append, Appended, Batch, Error, Log, Retention};
+use quorate_wire::failure::of_code;
+use quorate_wire::native::v1::Outcome;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tonic::Status;
+
+/// How long a change may wait in the queue, and how long it is repeated while other members change the log.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Most bytes of the waiting appends of a keyspace.
+const MAX_WAITING_BYTES: usize = 128 << 20;
+
+/// A change of the log.
+pub enum Work {
+    Append(Append),
+    /// Sets the retention of a stream.
+    Retain(String, Retention),
+    /// One step of the removal, from this stream on.
+    Sweep(String),
+}
+
+/// A change with its caller.
+struct Job {
+    work: Work,
+    bytes: usize,
+    fences: Vec<Fence>,
+    service: Arc<Service>,
+    runtime: Handle,
+    since: Instant,
+    answer: oneshot::Sender<Result<Appended, Status>>,
+}
+
+#[derive(Default)]
+struct Queue {
+    jobs: VecDeque<Job>,
+    bytes: usize,
+}
+
+/// The waiting changes by keyspace. A keyspace has an entry as long as a task runs [`drain`] for it.
+#[derive(Default)]
+pub struct Queues(Mutex<BTreeMap<GroupId, Queue>>);
+
+impl Queues {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<GroupId, Queue>> {
+        self.0.lock().expect("no holder of this lock panics")
+    }
+}
+
+/// Commits a change, whose rights have been checked. The result is empty unless the change is an append.
+pub async fn run(
+    service: &Arc<Service>,
+    fences: Vec<Fence>,
+    work: Work,
+) -> Result<Appended, Status> {
+    let (answer, answered) = oneshot::channel();
+    let bytes = if let Work::Append(append) = &work { append.bytes() } else { 0 };
+    let (runtime, since) = (Handle::current(), Instant::now());
+    let job = Job { work, bytes, fences, service: service.clone(), runtime, since, answer };
+    let is_idle = {
+        let mut queues = service.streams.queues.lock();
+        let is_idle = !queues.contains_key(&service.host.group());
+        let queue = queues.entry(service.host.group()).or_default();
+        if queue.jobs.len() >= MAX_PENDING || queue.bytes >= MAX_WAITING_BYTES {
+            return Err(errors::too_many_requests());
+        }
+        queue.bytes += bytes;
+        queue.jobs.push_back(job);
+        is_idle
+    };
+    if is_idle {
+        tokio::spawn(drain(service.clone()));
+    }
+    answered.await.unwrap_or_else(|_| Err(errors::stopped()))
+}
+
+/// The duty to empty the queue of a keyspace. Dropping it passes the duty on, also after a panic.
+struct Duty(Arc<Service>);
+
+impl Duty {
+    /// Takes the jobs of the next transaction: appends with the same fencing tokens that fit into one request, or one other job.
+    fn take(&self) -> Vec<Job> {
+        let mut queues = self.0.streams.queues.lock();
+        let queue = queues.get_mut(&self.0.host.group()).expect("the entry ends with the duty");
+        let (mut batch, mut bytes) = (Vec::<Job>::new(), 0);
+        while let Some(next) = queue.jobs.front() {
+            bytes += next.bytes;
+            let fits = |first: &Job| {
+                matches!((&first.work, &next.work), (Work::Append(_), Work::Append(_)))
+                    && first.fences == next.fences
+                    && bytes <= self.0.limits.max_request_bytes
+            };
+            if !batch.first().is_none_or(fits) {
+                break;
+            }
+            queue.bytes -= next.bytes;
+            batch.extend(queue.jobs.pop_front());
+        }
+        batch
+    }
+}
+
+impl Drop for Duty {
+    fn drop(&mut self) {
+        let (mut queues, group) = (self.0.streams.queues.lock(), self.0.host.group());
+        let next = queues.get(&group).and_then(|queue| queue.jobs.front());
+        match next.map(|job| job.runtime.clone()) {
+            Some(runtime) => {
+                drop(queues);
+                runtime.spawn(drain(self.0.clone()));
+            }
+            None => drop(queues.remove(&group)),
+        }
+    }
+}
+
+/// Commits the waiting jobs of a keyspace until none is left.
+fn drain(service: Arc<Service>) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send>> {
+    Box::pin(async move {
+        let duty = Duty(service);
+        loop {
+            let jobs = duty.take();
+            // A sweep may run on the thread of the member's periodic work, which must not go on to serve clients.
+            let is_last = jobs.first().is_none_or(|job| matches!(job.work, Work::Sweep(_)));
+            serve(jobs).await;
+            if is_last {
+                return;
+            }
+        }
+    })
+}
+
+/// Commits jobs together, and answers each.
+async fn serve(jobs: Vec<Job>) {
+    let is_wanted = |job: &Job| !job.answer.is_closed() && job.since.elapsed() < PATIENCE;
+    let (jobs, late): (Vec<_>, Vec<_>) = jobs.into_iter().partition(is_wanted);
+    late.into_iter().for_each(|job| job.finish(Err(not_applied(errors::timeout()))));
+    if jobs.is_empty() {
+        return;
+    }
+    match commit(&jobs).await {
+        Ok(results) => {
+            let results = results.into_iter().map(|result| result.map_err(refused));
+            jobs.into_iter().zip(results).for_each(|(job, result)| job.finish(result));
+        }
+        // A guard, a quota or the size has refused the transaction. Only the appends that cause this may fail.
+        Err(status)
+            if jobs.len() > 1 && of_code(&status, false).outcome() == Outcome::NotApplied =>
+        {
+            for job in jobs {
+                Box::pin(serve(vec![job])).await;
+            }
+        }
+        Err(status) => jobs.into_iter().for_each(|job| job.finish(Err(status.clone()))),
+    }
+}
+
+impl Job {
+    fn finish(self, result: Result<Appended, Status>) {
+        let limit = self.service.limits.max_request_bytes;
+        let explain = |status: Status| match status.message()
+            == errors::request_too_large().message()
+        {
+            true => Status::invalid_argument(format!(
+                "quorate: the events and their index exceed {limit} bytes (--max-request-bytes): append fewer or smaller events"
+            )),
+            false => status,
+        };
+        // The caller may have gone away.
+        let _ = self.answer.send(result.map_err(explain));
+    }
+}
+
+type Results = Vec<Result<Appended, Error>>;
+
+/// Decides the jobs and commits their writes. Decides them again if another member has changed the log.
+async fn commit(jobs: &[Job]) -> Result<Results, Status> {
+    let Job { service, fences, since, .. } = &jobs[0];
+    let mut is_linearizable = false;
+    loop {
+        let (results, txn) = decide(&service.view(), jobs).map_err(refused)?;
+        if let Some(txn) = txn.filter(|txn| !txn.success.is_empty()) {
+            let caller = Caller { fences: fences.clone(), ..service.host.myself() };
+            match settled(service.write(caller, Action::Txn(txn)).await?)?.0 {
+                Answer::Txn { succeeded: true, .. } => return Ok(results),
+                Answer::Txn { .. } if since.elapsed() < PATIENCE => continue,
+                Answer::Txn { .. } => break,
+                other => return Err(mismatch(&other)),
+            }
+        } else if is_linearizable {
+            return Ok(results);
+        }
+        // Without a commit, only a read index proves that a refusal is not based on a stale view.
+        service.linearizable().await.map_err(not_applied)?;
+        is_linearizable = true;
+    }
+    let why =
+        format!("quorate: other members have kept the log busy for {PATIENCE:?}: use the leader");
+    Err(not_applied(Status::unavailable(why)))
+}
+
+/// The result of each job on a view, and the transaction with their writes.
+fn decide(view: &View, jobs: &[Job]) -> Result<(Results, Option<Txn>), Error> {
+    let log = Log::open(view)?;
+    let alone = match &jobs[0].work {
+        Work::Retain(stream, retention) => log.retain(stream, *retention, now_ms()),
+        Work::Sweep(from) => log.sweep(from, now_ms()).map(|sweep| sweep.txn),
+        Work::Append(_) => {
+            let mut batch = Batch::new(log, now_ms());
+            let results = jobs.iter().map(|job| match &job.work {
+                Work::Append(append) => batch.append(append),
+                Work::Retain(..) | Work::Sweep(_) => unreachable!("these jobs run alone"),
+            });
+            return Ok((results.collect(), Some(batch.into_txn())));
+        }
+    };
+    Ok(match alone {
+        Ok(txn) => (vec![Ok(Appended::default())], Some(txn)),
+        Err(error) => (vec![Err(error)], None),
+    })
+}
