@@ -29,6 +29,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-discovery",
         "quorate-swim",
         "quorate-cache",
+        "quorate-streams",
         "quorate-resilience",
         "quorate-ring",
         "quorate-balance",

@@ -11,4 +11,5 @@ mod quorum;
 mod replica;
 mod snapshot;
 mod stories;
+mod streams;
 mod swim;

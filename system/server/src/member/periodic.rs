@@ -69,8 +69,9 @@ pub async fn run(
     let downgrade = crate::member::downgrade::watch_over(service, config.downgrade_check);
     let rebalance = crate::keyspace::rebalance::watch_over(service);
     let users = crate::access::users::keep_confirmed(service);
-    let state = async { tokio::join!(space, compact, compare, downgrade) };
     let discovery = crate::discovery::run(service);
+    let retention = crate::streams::apply_retention(service);
+    let state = async { tokio::join!(space, compact, compare, downgrade, retention) };
     let consul = crate::consul::run(service, config);
     let services = async { tokio::join!(redis, discovery, consul) };
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);

@@ -64,6 +64,11 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete => Takes::Rights,
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
         Rpc::ConfigList => Takes::User,
+        Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
+        Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
+        Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
+        Rpc::StreamsCreateGroup | Rpc::StreamsDeleteGroup | Rpc::StreamsListGroups => Takes::Rights,
+        Rpc::StreamsReceive | Rpc::StreamsSettle => Takes::Rights,
 Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
         Rpc::KvRange
         | Rpc::KvRangeStream
@@ -169,6 +174,7 @@ async fn kv(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::WatchWatch => watch(client).await,
         Rpc::RedisExecute => crate::redis::execute(client, "GET t/k").await.map(drop),
         _ if rpc.path().contains(".Config/") => crate::services::config::call(client, rpc).await,
+        _ if rpc.path().contains(".Streams/") => crate::services::streams::call(client, rpc).await,
         other => cluster(client, other).await,
     }
 }

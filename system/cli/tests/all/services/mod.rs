@@ -7,4 +7,6 @@ pub mod dns;
 pub mod ids;
 pub mod shell;
 mod mock;
+pub mod streams;
+pub mod streams_faults;
 pub mod sync;
