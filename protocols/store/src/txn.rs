@@ -185,12 +185,8 @@ impl std::fmt::Display for StoreError {
                 "roles have permissions in keyspaces, which the older version cannot read: revoke them first"
             ),
             StoreError::Ids(error) => error.fmt(f),
-            StoreError::IdsIssued => {
-                write!(f, "the cluster has returned ids, and another layout could repeat them")
-            }
-            StoreError::IdsUsed => {
-                write!(f, "this cluster uses ids, whose records the older version cannot read")
-            }
+            StoreError::IdsIssued => write!(f, "ids exist, and another layout could repeat them"),
+            StoreError::IdsUsed => write!(f, "the older version cannot read this cluster's ids"),
             StoreError::DowngradeInProcess => write!(f, "a downgrade is under way"),
             StoreError::NoDowngrade => write!(f, "no downgrade is under way"),
             StoreError::TooManyGuards { limit } => write!(f, "the limit is {limit} guards"),

@@ -91,8 +91,6 @@ pub struct Config {
     pub client_threads: usize,
     /// The options of the client connections.
     pub edge: Edge,
-    /// The options of service discovery and DNS.
-    pub discovery: crate::discovery::DiscoveryOptions,
     /// Do not sync the log. Acknowledged writes can be lost; for tests that must detect that.
     pub unsafe_no_fsync: bool,
     /// Where spans of calls are sent, if anywhere.
@@ -139,18 +137,10 @@ pub struct Edge {
     pub listen_client_http_urls: Vec<String>,
     /// TLS for `https://` and `unixs://` client URLs; required if there is one.
     pub client_tls: Option<ListenTls>,
-    /// Whether the common name of a client certificate names the user that calls (`--client-cert-auth`).
-    pub client_cert_auth: bool,
     /// TLS between members; `None` for unencrypted connections.
     pub peer_tls: Option<PeerTls>,
     /// Further URLs for metrics and health.
     pub listen_metrics_urls: Vec<String>,
-    /// URLs for the Redis protocol.
-    pub listen_redis_urls: Vec<String>,
-    /// The databases of Redis clients: numbers with the names of eventual keyspaces. If there is none, database 0 is a keyspace that the members create.
-    pub redis_databases: Vec<(u32, String)>,
-    /// The options of Consul's HTTP API.
-    pub consul: crate::ConsulOptions,
     /// Whether calls are measured for each method, which makes the metrics page long.
     pub extensive_metrics: bool,
     /// A unary call that takes longer is logged; zero turns this off.
@@ -169,8 +159,6 @@ pub struct Edge {
     pub handshake_timeout: Duration,
     /// Most bytes of large responses in memory at once.
     pub max_answer_bytes: u64,
-    /// How long a member without a majority goes on to judge requests by the users that it knows; zero for no limit.
-    pub users_max_age: Duration,
 }
 
 impl Config {

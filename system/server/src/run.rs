@@ -6,6 +6,7 @@ use crate::config::Config;
 use crate::discovery;
 use crate::etcd::auth::AuthService;
 use crate::etcd::cluster::ClusterService;
+use crate::extensions::Extensions;
 use crate::front::accept::Thread;
 use crate::front::listen::{Listener, Serves, cannot_listen};
 use crate::front::waiting::answer_probes;
@@ -24,7 +25,6 @@ use crate::services::Services;
 use crate::tls_settings;
 use crate::trace::Tracer;
 use quorate_host::{Host, HostOptions, PeerTls};
-use quorate_store::MemberPlaceChange;
 use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
@@ -63,22 +63,22 @@ pub fn run(
     config: Config,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), ServeError> {
-    run_at(config, &MemberPlaceChange::default(), stop)
+    run_with(config, &Extensions::default(), stop)
 }
 
-/// Does the same as [`run`], and publishes the place of the member: its zone and its weight.
+/// Does the same as [`run`], with other than the default extensions.
 ///
 /// # Errors
 /// See [`run`].
-pub fn run_at(
+pub fn run_with(
     config: Config,
-    place: &MemberPlaceChange,
+    extensions: &Extensions,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), ServeError> {
     abort_on_panic();
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
-    let clients = listen_for_clients(&config)?;
-    let dns = discovery::dns::bind(&config.discovery)?;
+    let clients = listen_for_clients(&config, extensions)?;
+    let dns = discovery::dns::bind(&extensions.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| ServeError::Start(error.to_string()))?;
@@ -101,23 +101,25 @@ pub fn run_at(
     };
     let start = |(options, every)| Audit::start(options, host.member_id(), every);
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
-    let (tokens, discovery) = (config.tokens.clone(), discovery::Shared::new(&config, &host));
-    let service = Service::new(host.clone(), limits(&config), tokens, audit, discovery);
+    let (tokens, discovery) =
+        (config.tokens.clone(), discovery::Shared::new(&config.name, &extensions.discovery, &host));
+    let service = Service::new(host.clone(), limits(&config, extensions), tokens, audit, discovery);
     let service = service.map_err(|error| ServeError::Start(error.to_string()))?;
-    service.consul.configure(&config.edge.consul);
+    service.consul.configure(&extensions.consul);
     runtime.block_on(crate::member::corruption::before_serving(&service, config.corruption));
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();
     let tracer = tracer.map_err(ServeError::Start)?;
     let health = HealthReporter::new();
     runtime.block_on(crate::member::ready::not_yet(&health));
-    let servers = serve(&config, &service, clients, tls, &stopped, tracer.as_ref(), &health)?;
+    let servers =
+        serve(&config, extensions, &service, clients, tls, &stopped, tracer.as_ref(), &health)?;
     discovery::dns::start(&dns, &service, config.client_threads, &stopped)?;
     let ending = runtime.block_on(async {
         tokio::select! {
             () = &mut stop => Ok(()),
             why = host.failed() => Err(ServeError::Fatal(why)),
-            () = crate::member::periodic::run(&service, &config, place, &health) => Ok(()),
+            () = crate::member::periodic::run(&service, &config, extensions, &health) => Ok(()),
         }
     });
     if ending.is_ok() {
@@ -173,7 +175,10 @@ fn listen(urls: &[String], flag: &str) -> Result<Vec<TcpListener>, ServeError> {
 }
 
 /// Binds all sockets for clients.
-fn listen_for_clients(config: &Config) -> Result<Vec<Listener>, ServeError> {
+fn listen_for_clients(
+    config: &Config,
+    extensions: &Extensions,
+) -> Result<Vec<Listener>, ServeError> {
     let edge = &config.edge;
     let apart = !edge.listen_client_http_urls.is_empty();
     let main = if apart { Serves::Grpc } else { Serves::Everything };
@@ -181,8 +186,8 @@ fn listen_for_clients(config: &Config) -> Result<Vec<Listener>, ServeError> {
         (&config.listen_client_urls, "--listen-client-urls", main),
         (&edge.listen_client_http_urls, "--listen-client-http-urls", Serves::Http),
         (&edge.listen_metrics_urls, "--listen-metrics-urls", Serves::Metrics),
-        (&edge.listen_redis_urls, "--listen-redis-urls", Serves::Redis),
-        (&edge.consul.listen_urls, "--listen-consul-urls", Serves::Consul),
+        (&extensions.listen_redis_urls, "--listen-redis-urls", Serves::Redis),
+        (&extensions.consul.listen_urls, "--listen-consul-urls", Serves::Consul),
     ];
     let mut listeners: Vec<Listener> = Vec::new();
     for (urls, flag, serves) in lists {
@@ -226,7 +231,7 @@ fn host_options(
     }
 }
 
-fn limits(config: &Config) -> Limits {
+fn limits(config: &Config, extensions: &Extensions) -> Limits {
     let half_more = config.election_timeout.mul_f64(1.5);
     Limits {
         max_txn_ops: config.max_txn_ops,
@@ -241,7 +246,7 @@ fn limits(config: &Config) -> Limits {
         watch_buffer_bytes: config.watch_buffer_bytes,
         progress_interval: config.watch_progress_notify_interval.max(MIN_PROGRESS_INTERVAL),
         leaderless_patience: 3 * config.election_timeout,
-        users_max_age: config.edge.users_max_age,
+        users_max_age: extensions.users_max_age,
         min_lease_ttl: half_more.as_secs_f64().ceil() as i64,
         max_answer_bytes: config.edge.max_answer_bytes,
         answer_patience: ANSWER_PATIENCE,
@@ -254,6 +259,7 @@ fn limits(config: &Config) -> Limits {
 /// Starts the threads that serve clients. Each has its own runtime and accepts connections on every socket.
 fn serve(
     config: &Config,
+    extensions: &Extensions,
     service: &Arc<Service>,
     listeners: Vec<Listener>,
     tls: Option<Arc<ServerTls>>,
@@ -266,7 +272,8 @@ fn serve(
     let count = config.client_threads.max(1);
     let edge = &config.edge;
     let metrics = Metrics::new(count, edge.extensive_metrics, edge.slow_request, tracer);
-    let front = Front::new(service.clone(), metrics.clone(), front_options(config), tls);
+    let front =
+        Front::new(service.clone(), metrics.clone(), front_options(config, extensions), tls);
     let mut threads = Vec::new();
     for number in 0..count {
         let clones = listeners.iter().map(Listener::try_clone);
@@ -292,7 +299,7 @@ fn serve(
     Ok(threads)
 }
 
-fn front_options(config: &Config) -> FrontOptions {
+fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
     let edge = &config.edge;
     FrontOptions {
         max_concurrent_streams: config.max_concurrent_streams,
@@ -303,12 +310,12 @@ fn front_options(config: &Config) -> FrontOptions {
         max_connections: edge.max_connections,
         max_half_open: edge.max_half_open,
         handshake_timeout: edge.handshake_timeout,
-        client_cert_auth: edge.client_cert_auth,
+        client_cert_auth: extensions.client_cert_auth,
         max_message_bytes: config.max_request_bytes + GRPC_OVERHEAD_BYTES,
         gateway: edge.gateway,
         cors: edge.cors.clone(),
         hosts: edge.host_whitelist.clone(),
-        redis_databases: edge.redis_databases.clone(),
+        redis_databases: extensions.redis_databases.clone(),
     }
 }
 

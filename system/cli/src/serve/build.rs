@@ -62,7 +62,6 @@ pub fn config(settings: &Settings) -> Result<Config, FlagError> {
         corruption: super::gates::corruption(settings)?,
         client_threads: client_threads(settings),
         edge: super::edge::edge(settings)?,
-        discovery: super::discovery::options(settings)?,
         unsafe_no_fsync: settings.is("unsafe-no-fsync"),
         traces: traces(settings)?,
         chaos_disk: chaos_disk(settings)?,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_server::{ConsulOptions, Edge, ListenTls, PeerTls, SelfSigned};
+use quorate_server::{Edge, ListenTls, PeerTls, SelfSigned};
 use quorate_tls::{CipherSuites, ClientFiles, ServerFiles, TlsError, Versions};
 
 use super::FlagError;
@@ -17,14 +17,9 @@ pub fn edge(settings: &Settings) -> Result<Edge, FlagError> {
     let words = |name: &str| words(settings, name);
     Ok(Edge {
         client_tls: client_tls(settings)?,
-        client_cert_auth: settings.is("client-cert-auth"),
         peer_tls: peer_tls(settings)?,
         listen_client_http_urls: settings.urls("listen-client-http-urls"),
         listen_metrics_urls: settings.urls("listen-metrics-urls"),
-        listen_redis_urls: redis_urls(settings),
-        redis_databases: value::databases(settings.text("redis-db"))
-            .expect("checked when it was set"),
-        consul: consul(settings)?,
         extensive_metrics: settings.text("metrics") == "extensive",
         slow_request: settings.time("warning-unary-request-duration"),
         gateway: settings.is("enable-grpc-gateway"),
@@ -34,42 +29,15 @@ pub fn edge(settings: &Settings) -> Result<Edge, FlagError> {
         max_half_open: settings.size("max-half-open-connections"),
         handshake_timeout: settings.time("handshake-timeout"),
         max_answer_bytes: settings.count("max-answer-bytes"),
-        users_max_age: users_max_age(settings)?,
     })
-}
-
-fn users_max_age(settings: &Settings) -> Result<std::time::Duration, FlagError> {
-    let (age, least) = (settings.time("users-max-age"), quorate_server::MIN_USERS_MAX_AGE);
-    if age.is_zero() || age >= least {
-        return Ok(age);
-    }
-    Err(FlagError(format!(
-        "--users-max-age is {age:?}: choose at least {least:?}, or 0 for no limit"
-    )))
 }
 
 fn words(settings: &Settings, name: &str) -> Vec<String> {
     value::urls(settings.text(name)).map(str::to_owned).collect()
 }
 
-fn redis_urls(settings: &Settings) -> Vec<String> {
+pub fn redis_urls(settings: &Settings) -> Vec<String> {
     value::urls(settings.text("listen-redis-urls")).map(value::redis_url).collect()
-}
-
-fn consul(settings: &Settings) -> Result<ConsulOptions, FlagError> {
-    let node_id = settings.text("consul-node-id").to_owned();
-    let lengths = node_id.split('-').map(str::len);
-    let is_hex = node_id.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
-    if !(node_id.is_empty() || is_hex && lengths.eq([8, 4, 4, 4, 12])) {
-        return Err(FlagError(format!("--consul-node-id is {node_id:?}: expected a UUID")));
-    }
-    let pair = |word: &str| match word.split_once('=') {
-        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
-        _ => Err(FlagError(format!("--consul-node-meta has {word:?}: expected KEY=VALUE"))),
-    };
-    let pairs = value::urls(settings.text("consul-node-meta")).map(pair);
-    let node_meta = pairs.collect::<Result<_, _>>()?;
-    Ok(ConsulOptions { listen_urls: settings.urls("listen-consul-urls"), node_id, node_meta })
 }
 
 fn path(settings: &Settings, name: &str) -> Option<PathBuf> {
@@ -300,8 +268,6 @@ mod tests {
         let tls = of(&flags).unwrap().client_tls.unwrap();
         assert_eq!(tls.files.trusted, Some(PathBuf::from("t")));
         assert_eq!(tls.self_signed, None);
-        assert!(!of(&flags).unwrap().client_cert_auth, "an authority alone names no users");
-        assert!(of(&format!("{flags} --client-cert-auth")).unwrap().client_cert_auth);
     }
 
     #[test]

@@ -7,6 +7,7 @@
 mod build;
 mod discovery;
 mod edge;
+mod extensions;
 mod gates;
 mod logging;
 mod memory;
@@ -67,7 +68,7 @@ fn prepare(arguments: &[String]) -> Result<Prepared, FlagError> {
         return Ok(Prepared::Print(print::config(&settings)));
     }
     let config = build::config(&settings)?;
-    place::of(&settings)?;
+    extensions::of(&settings)?;
     warnings.extend(gates::warnings(&settings));
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     let unknown = unrecognized(names).into_iter();
@@ -119,8 +120,8 @@ fn run(settings: &Settings, mut config: quorate_server::Config, warnings: &[Stri
         Ok(signals) => signals,
         Err(error) => return failed(&format!("cannot listen for signals: {error}")),
     };
-    let place = place::of(settings).expect("checked with the other settings");
-    match quorate_server::run_at(config, &place, signals.first()) {
+    let extensions = extensions::of(settings).expect("checked with the other settings");
+    match quorate_server::run_with(config, &extensions, signals.first()) {
         Ok(()) => signals.number().map_or(ExitCode::SUCCESS, process::end_by_signal),
         Err(error) => failed(&error.to_string()),
     }

@@ -63,73 +63,48 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Needs::Keys,
         Rpc::StreamsCreateGroup | Rpc::StreamsDeleteGroup | Rpc::StreamsListGroups => Needs::Keys,
         Rpc::StreamsReceive | Rpc::StreamsSettle => Needs::Keys,
-        Rpc::ConfigSet
-        | Rpc::ConfigGet
-        | Rpc::ConfigHistory
-        | Rpc::ConfigDiff
-        | Rpc::ConfigRollback
-        | Rpc::ConfigRelease
-        | Rpc::ConfigDelete
-        | Rpc::ConfigWatch => Needs::Keys,
+        Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Needs::Keys,
+        Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff => Needs::Keys,
+        Rpc::ConfigDelete | Rpc::ConfigWatch => Needs::Keys,
         // Users see the apps that they may read.
         Rpc::ConfigList => Needs::User,
-        Rpc::DiscoveryRegister
-        | Rpc::DiscoveryDeregister
-        | Rpc::DiscoveryUpdateCheck
-        | Rpc::DiscoveryList
-        | Rpc::DiscoveryResolve
-        | Rpc::DiscoveryWatch => Needs::Keys,
+        Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister => Needs::Keys,
+        Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Needs::Keys,
+        Rpc::DiscoveryUpdateCheck => Needs::Keys,
         Rpc::GuardList => Needs::User,
         Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceDelete | Rpc::KeyspaceSync => {
             Needs::Root
         }
         // Users see the keyspaces in which they have a permission.
         Rpc::KeyspaceDescribe => Needs::User,
-        Rpc::KeyspaceList => Needs::User,
-        Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
-        Rpc::IdsSetLayout => Needs::Root,
-        Rpc::PlacementSet => Needs::Root,
+        Rpc::KeyspaceList | Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
+        Rpc::IdsSetLayout | Rpc::PlacementSet => Needs::Root,
         Rpc::PlacementList => Needs::User,
-        Rpc::ClusterMemberAdd => Needs::Root,
-        Rpc::ClusterMemberRemove => Needs::Root,
-        Rpc::ClusterMemberUpdate => Needs::Root,
+        Rpc::ClusterMemberAdd | Rpc::ClusterMemberRemove | Rpc::ClusterMemberUpdate => Needs::Root,
         Rpc::ClusterMemberList | Rpc::GossipSuspicion => Needs::User,
         Rpc::ClusterMemberPromote => Needs::Root,
         // Any user may read alarms. Setting them needs the role root, which the service checks.
         Rpc::MaintenanceAlarm => Needs::User,
         Rpc::MaintenanceStatus => Needs::User,
-        Rpc::MaintenanceDefragment => Needs::Root,
-        Rpc::MaintenanceHash => Needs::Root,
-        Rpc::MaintenanceHashKV => Needs::Root,
-        Rpc::MaintenanceSnapshot | Rpc::BackupSave => Needs::Root,
-        Rpc::MaintenanceMoveLeader => Needs::Root,
+        Rpc::MaintenanceDefragment | Rpc::MaintenanceHash | Rpc::MaintenanceHashKV => Needs::Root,
+        Rpc::MaintenanceSnapshot | Rpc::BackupSave | Rpc::MaintenanceMoveLeader => Needs::Root,
         Rpc::MaintenanceDowngrade => Needs::Root,
-        Rpc::AuthAuthEnable => Needs::RootInLog,
-        Rpc::AuthAuthDisable => Needs::RootInLog,
+        Rpc::AuthAuthEnable | Rpc::AuthAuthDisable => Needs::RootInLog,
         Rpc::AuthAuthStatus | Rpc::GossipAvoid => Needs::Anybody,
         Rpc::AuthAuthenticate => Needs::Nothing,
+        Rpc::AuthUserList | Rpc::AuthRoleList => Needs::Root,
         Rpc::AuthUserAdd => Needs::RootInLog,
         // A user may read its own record and its own roles.
         Rpc::AuthUserGet => Needs::Anybody,
-        Rpc::AuthUserList => Needs::Root,
-        Rpc::AuthUserDelete => Needs::RootInLog,
-        Rpc::AuthUserChangePassword => Needs::RootInLog,
-        Rpc::AuthUserGrantRole => Needs::RootInLog,
-        Rpc::AuthUserRevokeRole => Needs::RootInLog,
-        Rpc::AuthRoleAdd => Needs::RootInLog,
+        Rpc::AuthUserDelete | Rpc::AuthUserChangePassword => Needs::RootInLog,
+        Rpc::AuthUserGrantRole | Rpc::AuthUserRevokeRole | Rpc::AuthRoleAdd => Needs::RootInLog,
         Rpc::AuthRoleGet => Needs::Anybody,
-        Rpc::AuthRoleList => Needs::Root,
-        Rpc::AuthRoleDelete => Needs::RootInLog,
-        Rpc::AuthRoleGrantPermission => Needs::RootInLog,
+        Rpc::AuthRoleDelete | Rpc::AuthRoleGrantPermission => Needs::RootInLog,
         Rpc::AuthRoleRevokePermission => Needs::RootInLog,
         // These calls put, read and delete keys below a name.
         Rpc::LockLock => Needs::Keys,
-        Rpc::LockUnlock => Needs::Keys,
-        Rpc::ElectionCampaign => Needs::Keys,
-        Rpc::ElectionProclaim => Needs::Keys,
-        Rpc::ElectionLeader => Needs::Keys,
-        Rpc::ElectionObserve => Needs::Keys,
-        Rpc::ElectionResign => Needs::Keys,
+        Rpc::LockUnlock | Rpc::ElectionCampaign | Rpc::ElectionProclaim => Needs::Keys,
+        Rpc::ElectionLeader | Rpc::ElectionObserve | Rpc::ElectionResign => Needs::Keys,
     }
 }
 

@@ -18,7 +18,6 @@ mod sessions;
 
 use crate::access::identity::PeerIdentity;
 use crate::audit::NamedCall;
-use crate::config::Config;
 use crate::front::body::RequestBody;
 use crate::service::Service;
 use bytes::Bytes;
@@ -88,11 +87,9 @@ impl Shared {
 }
 
 /// The work in the background. Every member can become the leader, so every member takes part, with or without a Consul URL.
-pub async fn run(service: &Arc<Service>, config: &Config) {
+pub async fn run(service: &Arc<Service>, options: &ConsulOptions) {
     let register = async {
-        while !config.edge.consul.listen_urls.is_empty()
-            && agent::register_node(service).await.is_err()
-        {
+        while !options.listen_urls.is_empty() && agent::register_node(service).await.is_err() {
             tokio::time::sleep(RETRY_AFTER).await;
         }
     };

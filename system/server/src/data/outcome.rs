@@ -8,21 +8,25 @@ use quorate_wire::failure::{attach, of_code, of_status};
 use tonic::body::Body;
 use tonic::{Code, Status};
 
-/// A call of the service whose failure needs the detail.
+/// A call whose failure needs the detail.
 #[derive(Clone, Copy, Debug)]
 pub struct Expects {
     writes: bool,
 }
 
 impl Expects {
-    /// `None` for the calls of all other services.
+    /// `None` for the calls of services that do not report outcomes.
     pub fn of(uri: &Uri) -> Option<Expects> {
-        if let Some(method) = uri.path().strip_prefix("/quorate.v1.Config/") {
-            let writes = matches!(method, "Set" | "Rollback" | "Release" | "Delete");
-            return Some(Expects { writes });
-        }
-        let method = uri.path().strip_prefix("/quorate.v1.Data/")?;
-        Some(Expects { writes: !matches!(method, "Get" | "Scan" | "Watch" | "NewOperationId") })
+        let (service, method) = uri.path().strip_prefix("/quorate.v1.")?.split_once('/')?;
+        let reads: &[&str] = match service {
+            "Data" => &["Get", "Scan", "Watch", "NewOperationId"],
+            "Config" => &["Get", "List", "History", "Diff", "Watch"],
+            "Discovery" => &["List", "Resolve", "Watch"],
+            "Ids" => &["Next", "GetLayout"],
+            "Streams" => &["Read", "Subscribe", "List", "ListGroups", "GetSnapshot", "GetTracking"],
+            _ => return None,
+        };
+        Some(Expects { writes: !reads.contains(&method) })
     }
 
     /// Adds the detail to the response if the call has failed.

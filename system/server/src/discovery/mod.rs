@@ -13,7 +13,6 @@ mod members;
 mod probe;
 mod waiters;
 
-use crate::config::Config;
 use crate::errors;
 use crate::metrics::text::{Kind, Page};
 use crate::service::Service;
@@ -55,6 +54,22 @@ pub struct DiscoveryOptions {
     pub protection: Duration,
 }
 
+impl Default for DiscoveryOptions {
+    /// No DNS, and a node at the loopback address.
+    fn default() -> DiscoveryOptions {
+        DiscoveryOptions {
+            listen_dns: Vec::new(),
+            dns_user: String::new(),
+            datacenter: "dc1".to_owned(),
+            node_address: "127.0.0.1".to_owned(),
+            own_addresses: Vec::new(),
+            check_targets: Policy::default(),
+            command_checks: false,
+            protection: Duration::from_secs(30),
+        }
+    }
+}
+
 impl DiscoveryOptions {
     /// True for a text that can be one label of a DNS name.
     pub fn is_label(text: &str) -> bool {
@@ -92,10 +107,10 @@ pub struct Shared {
 
 impl Shared {
     /// The state of a member whose index is not loaded yet.
-    pub fn new(config: &Config, host: &Host) -> Shared {
-        let node = members::node_name(&config.name);
+    pub fn new(name: &str, options: &DiscoveryOptions, host: &Host) -> Shared {
+        let node = members::node_name(name);
         Shared {
-            options: config.discovery.clone(),
+            options: options.clone(),
             origin: std::time::Instant::now(),
             index: RwLock::default(),
             monitor: Mutex::new(Monitor::new(&node, host.member_id())),
@@ -103,7 +118,7 @@ impl Shared {
             reached: watch::Sender::new(0),
             demand: Notify::new(),
             checks_changed: Notify::new(),
-            is_joining: AtomicBool::new(!config.discovery.listen_dns.is_empty()),
+            is_joining: AtomicBool::new(!options.listen_dns.is_empty()),
             waiters: Arc::default(),
             probes: Counter::default(),
             reports: Counter::default(),

@@ -1,6 +1,7 @@
 //! The work that a serving member does in the background.
 
 use crate::config::Config;
+use crate::extensions::Extensions;
 use crate::keyspace::placement;
 use crate::run::EXPIRE_EVERY;
 use crate::service::Service;
@@ -23,9 +24,10 @@ const SPACE_EVERY: Duration = Duration::from_secs(2);
 pub async fn run(
     service: &Arc<Service>,
     config: &Config,
-    place: &MemberPlaceChange,
+    extensions: &Extensions,
     health: &HealthReporter,
 ) {
+    let place = &extensions.place;
     let announce = crate::member::ready::announce(service, config, health);
     let expire = async {
         let mut ticks = tokio::time::interval(EXPIRE_EVERY);
@@ -59,8 +61,7 @@ pub async fn run(
     };
     let compact = compact(service, config.auto_compaction);
     let redis = async {
-        let edge = &config.edge;
-        if !edge.listen_redis_urls.is_empty() && edge.redis_databases.is_empty() {
+        if !extensions.listen_redis_urls.is_empty() && extensions.redis_databases.is_empty() {
             crate::redis::create_default(service).await;
         }
     };
@@ -72,7 +73,7 @@ pub async fn run(
     let discovery = crate::discovery::run(service);
     let retention = crate::streams::apply_retention(service);
     let state = async { tokio::join!(space, compact, compare, downgrade, retention) };
-    let consul = crate::consul::run(service, config);
+    let consul = crate::consul::run(service, &extensions.consul);
     let services = async { tokio::join!(redis, discovery, consul) };
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);
 }

@@ -61,11 +61,7 @@ fn change_lines(changes: &[pb::ConfigChange], schema_changed: bool, most: usize)
 }
 
 fn utc(time_ms: u64) -> String {
-    let Ok(time) = time::OffsetDateTime::from_unix_timestamp((time_ms / 1_000) as i64) else {
-        return time_ms.to_string();
-    };
-    let (hour, minute, second) = time.to_hms();
-    format!("{}T{hour:02}:{minute:02}:{second:02}Z", time.date())
+    crate::ctl::units::format_time(std::time::Duration::from_millis(time_ms))
 }
 
 fn audience_json(audience: Option<&pb::ConfigAudience>) -> Value {

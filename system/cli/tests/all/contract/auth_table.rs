@@ -61,53 +61,31 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
         Rpc::IdsNext | Rpc::IdsGetLayout => Takes::User,
         Rpc::IdsSetLayout | Rpc::RedisExecute => Takes::Rights,
-        Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease | Rpc::ConfigDelete => Takes::Rights,
+        Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Takes::Rights,
+        Rpc::ConfigDelete => Takes::Rights,
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
         Rpc::ConfigList => Takes::User,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
         Rpc::StreamsCreateGroup | Rpc::StreamsDeleteGroup | Rpc::StreamsListGroups => Takes::Rights,
-        Rpc::StreamsReceive | Rpc::StreamsSettle => Takes::Rights,
-Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Takes::Rights,
-        Rpc::KvRange
-        | Rpc::KvRangeStream
-        | Rpc::KvPut
-        | Rpc::KvDeleteRange
-        | Rpc::KvTxn
-        | Rpc::KvCompact
-        | Rpc::WatchWatch
-        | Rpc::LeaseLeaseRevoke
-        | Rpc::LeaseLeaseKeepAlive
-        | Rpc::LeaseLeaseTimeToLive
-        | Rpc::LeaseLeaseLeases
-        | Rpc::GuardSet
-        | Rpc::GuardRemove
-        | Rpc::KeyspaceCreate
-        | Rpc::KeyspaceAlter
-        | Rpc::KeyspaceSync
-        | Rpc::KeyspaceDelete
-        | Rpc::PlacementSet
-        | Rpc::BackupSave
-        | Rpc::ClusterMemberAdd
-        | Rpc::ClusterMemberRemove
-        | Rpc::ClusterMemberUpdate
-        | Rpc::ClusterMemberPromote
-        | Rpc::MaintenanceDefragment
-        | Rpc::MaintenanceHash
-        | Rpc::MaintenanceHashKV
-        | Rpc::MaintenanceSnapshot
-        | Rpc::MaintenanceMoveLeader
-        | Rpc::MaintenanceDowngrade
-        | Rpc::AuthAuthEnable
-        | Rpc::AuthAuthDisable
-        | Rpc::LockLock
-        | Rpc::LockUnlock
-        | Rpc::ElectionCampaign
-        | Rpc::ElectionProclaim
-        | Rpc::ElectionLeader
-        | Rpc::ElectionObserve
-        | Rpc::ElectionResign => Takes::Rights,
+        Rpc::StreamsReceive | Rpc::StreamsSettle | Rpc::DiscoveryRegister => Takes::Rights,
+        Rpc::DiscoveryDeregister | Rpc::DiscoveryUpdateCheck | Rpc::DiscoveryList => Takes::Rights,
+        Rpc::DiscoveryResolve | Rpc::DiscoveryWatch | Rpc::KvRange => Takes::Rights,
+        Rpc::KvRangeStream | Rpc::KvPut | Rpc::KvDeleteRange | Rpc::KvTxn => Takes::Rights,
+        Rpc::KvCompact | Rpc::WatchWatch | Rpc::LeaseLeaseRevoke => Takes::Rights,
+        Rpc::LeaseLeaseKeepAlive | Rpc::LeaseLeaseTimeToLive => Takes::Rights,
+        Rpc::LeaseLeaseLeases | Rpc::GuardSet | Rpc::GuardRemove => Takes::Rights,
+        Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceSync => Takes::Rights,
+        Rpc::KeyspaceDelete | Rpc::PlacementSet | Rpc::BackupSave => Takes::Rights,
+        Rpc::ClusterMemberAdd | Rpc::ClusterMemberRemove => Takes::Rights,
+        Rpc::ClusterMemberUpdate | Rpc::ClusterMemberPromote => Takes::Rights,
+        Rpc::MaintenanceDefragment | Rpc::MaintenanceHash | Rpc::MaintenanceHashKV => Takes::Rights,
+        Rpc::MaintenanceSnapshot | Rpc::MaintenanceMoveLeader => Takes::Rights,
+        Rpc::MaintenanceDowngrade | Rpc::AuthAuthEnable | Rpc::AuthAuthDisable => Takes::Rights,
+        Rpc::LockLock | Rpc::LockUnlock | Rpc::ElectionCampaign => Takes::Rights,
+        Rpc::ElectionProclaim | Rpc::ElectionLeader | Rpc::ElectionObserve => Takes::Rights,
+        Rpc::ElectionResign => Takes::Rights,
         Rpc::AuthUserAdd | Rpc::AuthUserGet | Rpc::AuthUserList => Takes::Rights,
         Rpc::AuthUserDelete | Rpc::AuthUserChangePassword => Takes::Rights,
         Rpc::AuthUserGrantRole | Rpc::AuthUserRevokeRole => Takes::Rights,
