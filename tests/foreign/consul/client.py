@@ -29,7 +29,9 @@ def main(address: str) -> None:
     assert client.agent.service.register("py-web", port=80, tags=["v1"], check=check)
     index, instances = client.health.service("py-web", passing=True, tag="v1")
     if not instances:
-        _, instances = client.health.service("py-web", passing=True, tag="v1", index=index, wait="60s")
+        _, instances = client.health.service(
+            "py-web", passing=True, tag="v1", index=index, wait="60s"
+        )
     assert [instance["Service"]["Port"] for instance in instances] == [80]
     assert client.agent.service.deregister("py-web")
     assert "py-web" not in client.catalog.services()[1]

@@ -129,6 +129,10 @@ fn the_go_client_passes_its_own_tests() {
 #[test]
 fn the_npm_client_works() {
     let Some(etcd3) = crate::node_etcd3::program() else { return };
+    let mut types = Command::new(etcd3.with_file_name("node_modules/.bin/tsc"));
+    let options = "--noEmit --strict --allowJs --checkJs --skipLibCheck --module nodenext --types node consul.mjs";
+    types.args(options.split(' ')).current_dir(etcd3.parent().expect("a folder"));
+    succeed(types);
     let mut node = Command::new("node");
     node.arg(etcd3.with_file_name("consul.mjs")).arg(&addresses()[1]);
     let (passes, stdout, stderr) = run(node);
@@ -144,6 +148,7 @@ fn the_python_client_works() {
     pip.args("-m pip install -q --upgrade --no-deps --require-hashes --platform any -r".split(' '));
     pip.arg(sources().join("requirements.txt")).arg("--target").arg(&place);
     succeed(pip);
+    crate::python::check_sources("consul", &place.to_string_lossy());
     let mut python = Command::new("python3");
     python.arg(sources().join("client.py")).arg(&addresses()[2]).env("PYTHONPATH", &place);
     python.env_remove("CONSUL_HTTP_ADDR").env("NO_PROXY", "127.0.0.1");

@@ -24,6 +24,7 @@ mod eventsourcing;
 mod go_client;
 mod harness;
 mod node_etcd3;
+mod python;
 mod python_gateway;
 mod redis;
 mod tools;
