@@ -165,8 +165,9 @@ fn set(head: &mut Head, version: &mut Version, edit: &Edit) -> Result<Kind, Erro
     }
     changes.retain(|key, value| version.values.get(key) != value.as_ref());
     let Some(audience) = &edit.stage else {
+        // A staged key is refused even with its present value: the promotion would replace that value.
         let mut staged = version.release.iter().flat_map(|release| release.changes.keys());
-        if let Some(key) = staged.find(|key| changes.contains_key(*key)) {
+        if let Some(key) = staged.find(|key| edit.replace || edit.values.contains_key(*key)) {
             return Err(during_release(&format!("{key} cannot change")));
         }
         version.values = overlay(std::mem::take(&mut version.values), &changes);
@@ -177,12 +178,12 @@ fn set(head: &mut Head, version: &mut Version, edit: &Edit) -> Result<Kind, Erro
     if edit.schema.is_some() {
         return Err(Error::Invalid("a schema cannot be staged: set it by itself".to_owned()));
     }
-    if version.release.is_some() {
+    let release = (!changes.is_empty()).then(|| Release { changes, audience: audience.clone() });
+    // The same release again is a repeated request.
+    if version.release.is_some() && version.release != release {
         return Err(during_release("no other change can be staged"));
     }
-    if !changes.is_empty() {
-        version.release = Some(Release { changes, audience: audience.clone() });
-    }
+    version.release = release;
     Ok(Kind::Stage)
 }
 

@@ -22,6 +22,8 @@ const MAX_DEPTH: usize = 32;
 const MAX_NODES: usize = 10_000;
 /// Most pairs of a subschema and a JSON value, each of which may produce an error.
 const MAX_CHECKS: usize = 2_000_000;
+/// Most bytes of all compiled patterns, of one pattern, and the least that a pattern counts.
+const PATTERN_BYTES: [usize; 3] = [4 << 20, 1 << 20, 16 << 10];
 /// How often values are converted. One conversion may switch on an `if`, whose `then` asks for another one.
 const ROUNDS: usize = 4;
 /// Most violations in a message.
@@ -108,6 +110,7 @@ impl Schema {
 struct Expansion {
     nodes: usize,
     subschemas: usize,
+    pattern_bytes: usize,
     has_reference: bool,
     /// An id below the top changes what the references inside it point to, which this walk does not follow.
     has_inner_id: bool,
@@ -143,11 +146,36 @@ impl Expansion {
                     self.has_inner_id = true;
                     child
                 }
+                ("pattern", Some(pattern)) => self.measure(pattern).map(|()| child)?,
+                ("patternProperties", None) => {
+                    let mut patterns = child.as_object().into_iter().flat_map(|it| it.keys());
+                    patterns.try_for_each(|pattern| self.measure(pattern)).map(|()| child)?
+                }
                 _ => child,
             };
             self.visit(root, child, depth + 1)?;
         }
         Ok(())
+    }
+
+    /// Adds the memory of a compiled pattern. A few bytes, such as `\p{L}{200}`, can take megabytes.
+    fn measure(&mut self, pattern: &str) -> Result<(), Error> {
+        let [all, most, mut bytes] = PATTERN_BYTES;
+        // The validator reads these classes as ASCII. So a small class stands for them here.
+        let ascii = [r"\w", r"\W", r"\d", r"\D"];
+        let shrink = |part: &str| {
+            ascii.iter().fold(part.to_owned(), |it, class| it.replace(class, "[0-9A-Z_a-z]"))
+        };
+        let small = pattern.split(r"\\").map(shrink).collect::<Vec<_>>().join(r"\\");
+        loop {
+            match regex::RegexBuilder::new(&small).size_limit(bytes).build() {
+                Ok(_) => break,
+                Err(regex::Error::CompiledTooBig(_)) if bytes < most => bytes *= 4,
+                Err(error) => return Err(invalid(format!("the pattern {pattern:?}: {error}"))),
+            }
+        }
+        self.pattern_bytes += bytes;
+        check_limit("the memory of the schema's patterns in bytes", self.pattern_bytes, all)
     }
 }
 

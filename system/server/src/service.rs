@@ -5,6 +5,7 @@ use crate::access::users::Confirmed;
 use crate::audit::{self, Audit};
 use crate::errors;
 use crate::keyspace::quota::Quota;
+use crate::keyspace::usage::CountedWatcher;
 use crate::large::background_reads::BackgroundReads;
 use crate::large::budget::Budget;
 use crate::member::space::Space;
@@ -155,6 +156,22 @@ impl Service {
             ids: self.ids.clone(),
             redis: strong::Shared::default(),
         })
+    }
+
+    /// The state of the services of a keyspace without its quota, for writes that free space.
+    pub fn without_quota(&self, host: Host) -> Arc<Service> {
+        self.of_keyspace(host, Quota::default())
+    }
+
+    /// Counts a stream of responses as a watcher of the keyspace, until the result is dropped.
+    pub fn count_watcher(&self) -> Result<CountedWatcher, Status> {
+        let (counted, open) = CountedWatcher::new(self.quota.usage.clone());
+        if open < self.limits.max_watchers {
+            return Ok(counted);
+        }
+        Err(Status::resource_exhausted(self.quota.refuse_watcher(open as u64).unwrap_or_else(
+            || format!("quorate: this member has {open} watchers, its limit: use another member"),
+        )))
     }
 
     /// The newest state of this member.

@@ -59,17 +59,18 @@ impl Model {
         let mut state = self.state();
         match action {
             Action::Set(edit @ Edit { stage: Some(audience), .. }) => {
-                state.canary.is_none().then_some(())?;
                 let staged = edited(state.values.clone(), edit);
-                state.canary =
-                    (staged != state.values).then(|| (audience.instances.clone(), staged));
+                let canary = (staged != state.values).then(|| (audience.instances.clone(), staged));
+                (state.canary.is_none() || state.canary == canary).then_some(())?;
+                state.canary = canary;
             }
             Action::Set(edit) => {
                 let values = edited(state.values.clone(), edit);
                 let changed = differing(&state.values, &values);
                 if let Some((_, staged)) = &mut state.canary {
                     let reserved = differing(&state.values, staged);
-                    changed.iter().all(|key| !reserved.contains(key)).then_some(())?;
+                    let is_named = |key: &&str| edit.replace || edit.values.contains_key(*key);
+                    (!reserved.iter().any(is_named)).then_some(())?;
                     *staged = copied(staged.clone(), &values, &changed);
                 }
                 state.values = values;

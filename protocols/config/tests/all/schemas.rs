@@ -73,6 +73,10 @@ fn the_work_of_a_schema_is_bounded() {
     let items = json!({"type": "array", "items": {"allOf": vec![false; 500]}});
     let list = json!(vec![0; 10_000]).to_string();
     refused(&json!({"properties": {"A": items}}), &[("A", &list)], "the limit is 2000000");
+    let usual = json!({"pattern": r"^[\w.-]{1,255}@\S+$", "patternProperties": {"^.{1,255}$": {}}});
+    assert_eq!(check(&usual, &[]), Ok(()));
+    refused(&json!({"patternProperties": {r"\p{L}{200}": {}}}), &[], "exceeds size limit");
+    refused(&json!({"allOf": vec![json!({"pattern": "a"}); 300]}), &[], "the limit is 4194304");
     let deepest = (0..32).fold(json!({}), |inner, _| json!({"not": inner}));
     assert_eq!(check(&deepest, &[("A", "1")]), Ok(()));
 }

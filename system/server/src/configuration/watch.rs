@@ -35,8 +35,10 @@ pub fn open(
     request.metadata_mut().insert("hasleader", MetadataValue::from_static("true"));
     let led = leader_watch::while_led(service, request.metadata())?;
     let authorization = StreamAuthorization::of(Known::of(&request), &service.users(view));
+    let counted = service.count_watcher()?;
     let (service, (sender, receiver)) = (service.clone(), mpsc::channel(1));
     tokio::spawn(async move {
+        let _counted = counted;
         let ended = tokio::select! {
             ended = send_changes(&service, request.get_ref(), authorization, &sender) => ended,
             () = sender.closed() => return,

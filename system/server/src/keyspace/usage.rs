@@ -3,8 +3,8 @@
 use quorate_host::stats::Counter;
 use quorate_resilience::{RateLimitError, RateLimiter, RateLimiterSettings};
 use quorate_store::Keyspace;
-use std::sync::Mutex;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tonic::Status;
 
@@ -36,6 +36,23 @@ impl Limit {
             Limit::Watchers => "watchers",
             Limit::Requests => "requests",
         }
+    }
+}
+
+/// A watcher that counts towards the limit as long as this value lives.
+pub struct CountedWatcher(Arc<Usage>);
+
+impl CountedWatcher {
+    /// Counts a watcher. Also returns the number of the other watchers.
+    pub fn new(usage: Arc<Usage>) -> (CountedWatcher, usize) {
+        let others = usage.watchers.fetch_add(1, Ordering::Relaxed);
+        (CountedWatcher(usage), others)
+    }
+}
+
+impl Drop for CountedWatcher {
+    fn drop(&mut self) {
+        self.0.watchers.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -17,7 +17,6 @@ mod subscribe;
 pub use retention::apply_retention;
 
 use crate::keyspace::forward::Members;
-use crate::keyspace::quota::Quota;
 use crate::service::Service;
 use access::Access;
 use convert::refused;
@@ -26,7 +25,6 @@ use quorate_streams::{Log, Snapshot, check_name, keys};
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::streams_server::Streams;
 use sequencer::Work;
-use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 use tonic::{Request, Response, Status};
@@ -36,8 +34,6 @@ use tonic::{Request, Response, Status};
 pub struct Shared {
     queues: sequencer::Queues,
     group_locks: groups::Locks,
-    /// The number of open subscriptions.
-    subscriptions: AtomicUsize,
     members: OnceLock<Arc<Members>>,
 }
 
@@ -51,11 +47,6 @@ impl Shared {
 /// The time in milliseconds since 1970.
 fn now_ms() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
-}
-
-/// The service of the same keyspace without its quota. Retention must work in a full keyspace.
-fn without_quota(service: &Service, host: quorate_host::Host) -> Arc<Service> {
-    service.of_keyspace(host, Quota::default())
 }
 
 /// The event streams of one keyspace.
@@ -144,7 +135,7 @@ impl Streams for StreamsService {
         // The retention of a stream that does not exist frees nothing, so the quota applies to it.
         let info = Log::open(&view).and_then(|log| log.describe(&stream));
         let service = match info.is_ok_and(|info| info.version > 0) {
-            true => without_quota(&self.0, self.0.host.clone()),
+            true => self.0.without_quota(self.0.host.clone()),
             false => self.0.clone(),
         };
         let pb::StreamRetention { max_count, max_age_ms, truncate } = retention.unwrap_or_default();

@@ -1,8 +1,8 @@
 //! Removes old events in the keyspaces that this member leads.
 
 use super::convert::refused;
+use super::now_ms;
 use super::sequencer::{self, Work};
-use super::{now_ms, without_quota};
 use crate::service::Service;
 use quorate_base::NodeId;
 use quorate_host::Host;
@@ -61,7 +61,7 @@ async fn sweep(service: &Service, host: &Host, from: &mut String) -> Result<(), 
         if step.txn.success.is_empty() {
             idle_steps += 1;
         } else {
-            let service = without_quota(service, host.clone());
+            let service = service.without_quota(host.clone());
             sequencer::run(&service, Vec::new(), Work::Sweep(from.clone())).await?;
         }
         let is_last = step.next.is_none();

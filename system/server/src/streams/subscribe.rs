@@ -9,6 +9,7 @@ use crate::access::leader_watch;
 use crate::access::standing::StreamAuthorization;
 use crate::data::outcome::of_read;
 use crate::etcd::follow::Follow;
+use crate::keyspace::usage::CountedWatcher;
 use crate::service::Service;
 use quorate_host::View;
 use quorate_store::KeyRange;
@@ -17,7 +18,6 @@ use quorate_wire::failure;
 use quorate_wire::native::v1::{StreamSubscribeRequest, StreamSubscribeResponse};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -44,20 +44,15 @@ pub async fn open(
     let selection = convert::selection(selection);
     let rights = selected(&selection)?;
     let view = service.linearizable().await?;
-    let open = service.streams.subscriptions.fetch_add(1, Ordering::Relaxed);
     let mut subscription = Subscription {
         service: service.clone(),
         caller: StreamAuthorization::of(known, &service.users(&view)),
         rights,
         read: Read { selection, skip_removed, ..Read::default() },
         reported: None,
+        _counted: service.count_watcher()?,
     };
     subscription.check_rights(&view)?;
-    if open >= service.limits.max_watchers {
-        return Err(Status::resource_exhausted(format!(
-            "quorate: this member has {open} subscriptions, as many as it may have watchers: use another member"
-        )));
-    }
     let log = Log::open(&view).map_err(refused)?;
     subscription.read.after = after.unwrap_or(log.head());
     log.check_position(subscription.read.after).map_err(refused)?;
@@ -78,6 +73,7 @@ struct Subscription {
     read: Read,
     /// The position and the time of the last response, if that response said that the subscription has caught up.
     reported: Option<(u64, Instant)>,
+    _counted: CountedWatcher,
 }
 
 impl Subscription {
@@ -106,7 +102,12 @@ impl Subscription {
         loop {
             let view = self.service.view();
             self.check_rights(&view)?;
-            let page = Log::open(&view).and_then(|log| log.read(&self.read)).map_err(refused)?;
+            // The log is behind the subscription only if somebody has deleted its keys.
+            let page = Log::open(&view).and_then(|log| {
+                log.check_position(self.read.after)?;
+                log.read(&self.read)
+            });
+            let page = page.map_err(refused)?;
             let (position, revision) = (page.next, view.revision());
             self.read.after = position;
             drop(view);
@@ -123,11 +124,5 @@ impl Subscription {
                 return Err(status);
             }
         }
-    }
-}
-
-impl Drop for Subscription {
-    fn drop(&mut self) {
-        self.service.streams.subscriptions.fetch_sub(1, Ordering::Relaxed);
     }
 }
