@@ -73,7 +73,8 @@ impl fmt::Display for Error {
             ),
             Error::Damaged { key } => write!(
                 f,
-                "key {key:?} holds no valid record of event streams: restore it from a backup, or upgrade this member"
+                "key \"{}\" holds no valid record of event streams: restore it from a backup, or upgrade this member",
+                key.escape_ascii()
             ),
             Error::Read(error) => write!(f, "{error}"),
         }

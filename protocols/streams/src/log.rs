@@ -82,6 +82,9 @@ impl<'a, V: EngineRead> Log<'a, V> {
             if log.head.position > MAX_POSITION || log.head.removed > log.head.position {
                 return Err(keys::damaged(&pair.key));
             }
+        } else if !log.page(&keys::names(keys::EVENT, "", None), 1)?.kvs.is_empty() {
+            // Somebody has deleted the head. An append would overwrite the first event.
+            return Err(keys::damaged(&keys::head()));
         }
         Ok(log)
     }

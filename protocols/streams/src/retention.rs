@@ -8,7 +8,7 @@ use crate::log::{Head, Stream, Writes};
 use crate::{Error, Log, Record, check_name, keys};
 use prost::Message;
 use quorate_base::mutant;
-use quorate_store::{EngineRead, KeyRange, KeyValue, Txn};
+use quorate_store::{Delete, EngineRead, KeyRange, KeyValue, Txn, TxnOp};
 use std::collections::BTreeMap;
 
 /// How long the id of a removed event stays known, so that a late repetition of its append is recognised.
@@ -66,7 +66,13 @@ impl<V: EngineRead> Log<'_, V> {
         removal.writes.insert(keys::named(keys::RETENTION, stream), Some(keys::encode(&retention)));
         removal.writes.insert(keys::stream_access(stream), None);
         removal.apply(stream, retention)?;
-        Ok(removal.into_txn())
+        let mut txn = removal.into_txn();
+        if stream.is_empty() {
+            // These keys do not exist. Deleting them makes the store check the guards of all streams.
+            let range = KeyRange::prefix(keys::stream_access(""));
+            txn.success.push(TxnOp::Delete(Delete { range, prev_kv: false }));
+        }
+        Ok(txn)
     }
 
     /// Applies the retentions of the streams from `from` on, as far as one transaction can. The empty name begins with the whole log, and
@@ -83,7 +89,12 @@ impl<V: EngineRead> Log<'_, V> {
         for (index, pair) in page.kvs.iter().enumerate() {
             let stream = keys::name_of(keys::RETENTION, &pair.key)?;
             let is_for_next_step = page.more && index > 0 && index + 1 == page.kvs.len();
-            if is_for_next_step || !removal.apply(&stream, keys::decode(pair)?)? {
+            // A damaged retention must not stop those of the other streams. Describing its stream reports it.
+            let Ok(retention) = keys::decode(pair) else {
+                next = is_for_next_step.then_some(stream);
+                continue;
+            };
+            if is_for_next_step || !removal.apply(&stream, retention)? {
                 next = Some(stream);
                 break;
             }

@@ -160,3 +160,12 @@ fn a_group_reports_removed_events_and_too_many_parked_ones() {
     store.transact(|draft, _| Group::load(draft, "g")?.settle(draft, &settle)).unwrap();
     assert_eq!(receive(&mut store), Err(Error::Removed { position: 1_001 }));
 }
+
+#[test]
+fn a_log_whose_head_was_deleted_is_damaged() {
+    let mut store = example();
+    let range = KeyRange::single("/quorate/streams/db/head");
+    store.apply(Action::Delete(quorate_store::Delete { range, prev_kv: false }));
+    let opened = quorate_streams::Log::open(&store.view);
+    assert!(matches!(opened, Err(Error::Damaged { .. })));
+}

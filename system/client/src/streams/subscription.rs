@@ -216,7 +216,12 @@ impl AnyMember {
                 }
                 (index, Err(error)) => {
                     self.failed.insert(index);
-                    if self.failed.len() == self.tasks.len() {
+                    // Every member would refuse alike, so a member that is down must not hide a refusal.
+                    let is_denied = matches!(&error, StreamError::Call(error) if error.code() == Some(crate::Code::PermissionDenied));
+                    if is_denied
+                        || error.reason().is_some()
+                        || self.failed.len() == self.tasks.len()
+                    {
                         return Err(error);
                     }
                 }

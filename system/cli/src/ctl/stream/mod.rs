@@ -205,6 +205,9 @@ impl Selection {
     }
 }
 
+/// The ways out for each command that retention has overtaken.
+const AFTER_REMOVAL: &str = "Readers and new groups take --after and --skip-removed. Before a conditional append, read again.";
+
 impl From<StreamError> for Failure {
     fn from(error: StreamError) -> Failure {
         match (error.reason(), error) {
@@ -213,7 +216,7 @@ impl From<StreamError> for Failure {
                 Failure::new(LOST_RACE, error)
             }
             (Some(StreamReason::Removed), error) => {
-                Failure::new(ERROR, format!("{error} (--after, --skip-removed)"))
+                Failure::new(ERROR, format!("{error}\n{AFTER_REMOVAL}"))
             }
             (_, error) => Failure::new(ERROR, error),
         }
