@@ -13,6 +13,7 @@ use std::time::Duration;
 use clap::Args;
 use quorate_client::etcd::etcdserverpb::RangeRequest;
 use quorate_client::{Client, Fence, Place, Session};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -82,7 +83,7 @@ pub async fn run(arguments: Arguments, global: &Global, is_etcdctl: bool) -> Res
             ("ETCD_LOCK_KEY", OsString::from_vec(place.key().to_vec())),
             ("ETCD_LOCK_REV", place.revision().to_string().into()),
         ];
-        run_command(&command, &fence, &variables, ("lock", session.ended()), global).await
+        run_command(&command, &fence, &variables, ("lock", session.ended()), false, global).await
     };
     // Closing the session deletes the lock's key, so that the next client in the wait queue gets the lock at once.
     let closed = session.close().await;
@@ -151,12 +152,13 @@ pub fn interrupted() -> impl Future<Output = ()> {
 }
 
 /// Runs a command with a fencing token in its environment. `held` names what the token stands for, and `lost` resolves
-/// when that is lost.
+/// when that is lost. With `is_tied`, the command gets SIGTERM when this process gets it or is killed.
 pub async fn run_command(
     command: &[OsString],
     fence: &Fence,
     variables: &[(&str, OsString)],
     (held, lost): (&str, impl Future<Output = ()>),
+    is_tied: bool,
     global: &Global,
 ) -> Result<(), Failure> {
     // The command keeps the tokens of outer locks.
@@ -164,7 +166,11 @@ pub async fn run_command(
         Ok(outer) if !outer.is_empty() => format!("{outer},{fence}"),
         Ok(_) | Err(_) => fence.to_string(),
     };
-    let child = Command::new(&command[0])
+    let mut program = Command::new(&command[0]);
+    if is_tied {
+        end_with_this_process(&mut program);
+    }
+    let child = program
         .args(&command[1..])
         .stdin(std::process::Stdio::null())
         .envs(variables.iter().cloned())
@@ -172,17 +178,41 @@ pub async fn run_command(
         .envs(global.keyspace()?.map(|keyspace| ("QUORATE_KEYSPACE", keyspace)))
         .spawn();
     let mut child = child.map_err(|error| not_started(&command[0], &error))?;
-    // The command receives the signal too and decides whether to end; the lock is held until it has ended.
+    // A signal to the process group, such as Ctrl-C, reaches the command too. The lock is held until the command has ended.
     let _signals = tokio::spawn(interrupted());
+    let tied = child.id().filter(|_| is_tied).and_then(|id| Pid::from_raw(id.try_into().ok()?));
+    let warn = async {
+        lost.await;
+        eprintln!("Warning: the {held} was lost: its lease ended while the command runs.");
+    };
     let ended = tokio::select! {
         ended = child.wait() => ended,
-        () = lost => {
-            eprintln!("Warning: the {held} was lost: its lease ended while the command runs.");
-            child.wait().await
-        }
+        _ = async { tokio::join!(warn, pass_on_termination(tied)) } => unreachable!("it never returns"),
     };
     let status = ended.map_err(|error| Failure::new(ERROR, error))?;
     if status.success() { Ok(()) } else { Err(failed(status)) }
+}
+
+/// Makes the kernel send SIGTERM to the program if this process is killed.
+#[cfg(target_os = "linux")]
+pub fn end_with_this_process(command: &mut Command) {
+    let request = || Ok(rustix::process::set_parent_process_death_signal(Some(Signal::TERM))?);
+    // SAFETY: the closure makes one system call, and neither allocates nor locks.
+    unsafe { command.pre_exec(request) };
+}
+
+#[cfg(not(target_os = "linux"))]
+pub fn end_with_this_process(_command: &mut Command) {}
+
+/// Sends each SIGTERM of this process to a child. Never returns.
+async fn pass_on_termination(child: Option<Pid>) {
+    if let (Some(child), Ok(mut signals)) = (child, signal(SignalKind::terminate())) {
+        while signals.recv().await.is_some() {
+            // The child may have just ended.
+            let _ = kill_process(child, Signal::TERM);
+        }
+    }
+    std::future::pending().await
 }
 
 /// The failure of a program that cannot be started.

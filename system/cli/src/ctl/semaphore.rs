@@ -52,7 +52,8 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         hold(&permit, is_json).await
     } else {
         let variables = [("QUORATE_PERMIT", permit.index().to_string().into())];
-        run_command(&command, permit.fence(), &variables, ("permit", permit.lost()), global).await
+        run_command(&command, permit.fence(), &variables, ("permit", permit.lost()), true, global)
+            .await
     };
     if let Err(error) = permit.release().await {
         eprintln!("Warning: the permit stays taken for up to {ttl} s: {error}");

@@ -20,7 +20,7 @@ use tokio::sync::{mpsc, watch};
 use super::arguments::{Reload, RunFlags};
 use super::files::Files;
 use crate::ctl::failure::{Failure, IO};
-use crate::ctl::lock::{failed, not_started};
+use crate::ctl::lock::{end_with_this_process, failed, not_started};
 
 /// The signals that ask the program to end. After one of them, no change restarts the program.
 const ENDING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::QUIT];
@@ -187,17 +187,6 @@ impl Supervisor {
         Ok(Program { child, id: id.expect("a child has an id until it is reaped"), has_own_group })
     }
 }
-
-/// Makes the kernel send SIGTERM to the program if this process is killed.
-#[cfg(target_os = "linux")]
-fn end_with_this_process(command: &mut Command) {
-    let request = || Ok(rustix::process::set_parent_process_death_signal(Some(Signal::TERM))?);
-    // SAFETY: the closure makes one system call, and neither allocates nor locks.
-    unsafe { command.pre_exec(request) };
-}
-
-#[cfg(not(target_os = "linux"))]
-fn end_with_this_process(_command: &mut Command) {}
 
 /// Makes this process the parent of the program's orphans. Otherwise they stay in the program's group as zombies until
 /// process 1 reaps them, which in a container may never happen.
