@@ -73,6 +73,9 @@ pub fn put_check(draft: &mut Draft<'_>, new: &Check) -> Result<(), Error> {
     require(!is_reserved, || format!("the check id {MEMBER_CHECK:?} is reserved for members"))?;
     let mut new = Check { output: cut(&new.output), ..new.clone() };
     if let Some(Stored { record: old, .. }) = check(draft, &new.node, &new.id)? {
+        require(!old.monitored || new.monitored, || {
+            format!("a member runs the check {:?}: change or deregister it at that member", new.id)
+        })?;
         if old.instance != new.instance {
             delete_check(draft, &old.node, &old.id)?;
         } else if old.monitored && new.monitored && old.definition == new.definition {
@@ -98,6 +101,10 @@ pub fn register(
     lease: i64,
     replace_checks: bool,
 ) -> Result<(), Error> {
+    for id in checks.iter().map(|check| &check.id) {
+        let is_free = check(draft, &new.node, id)?.is_none_or(|old| old.instance == new.id);
+        require(is_free, || format!("the check id {id:?} is in use: choose another"))?;
+    }
     if replace_checks && let Some(old) = instance(draft, &new.node, &new.id)? {
         let stays = |id: &str| {
             id.starts_with(INSTANCE_MAINTENANCE) || checks.iter().any(|check| check.id == id)

@@ -267,8 +267,11 @@ impl Monitor {
             }
         }
         let is_stored = report.outcomes.is_empty() && report.expired.is_empty();
-        let is_checked = self.checks.values().all(|state| state.observed.is_some())
-            || mutant!(DISCOVERY_811_UP_BEFORE_CHECKS);
+        // A TTL that has begun since the member went down belongs to a new registration, which needs no heartbeat yet.
+        let is_new = |state: &State| ttl(&state.stored).is_some() && state.due > now;
+        let is_checked =
+            self.checks.values().all(|state| state.observed.is_some() || is_new(state))
+                || mutant!(DISCOVERY_811_UP_BEFORE_CHECKS);
         report.up = self.is_down && is_stored && is_checked;
         (report.up || !is_stored).then_some(report)
     }

@@ -39,15 +39,18 @@ pub struct Event {
 impl Event {
     /// Whether the event is for a node that has these services with their tags.
     pub fn concerns(&self, node: &str, services: &[(&str, &[String])]) -> bool {
-        let matches = |filter: &str, text: &str| {
-            filter.is_empty() || pattern(filter).is_ok_and(|pattern| pattern.is_match(text))
-        };
+        let [is_node, is_service, is_tag] =
+            [&self.node_filter, &self.service_filter, &self.tag_filter].map(|filter| {
+                let compiled = (!filter.is_empty()).then(|| pattern(filter));
+                move |text: &str| {
+                    compiled.iter().all(|it| it.as_ref().is_ok_and(|it| it.is_match(text)))
+                }
+            });
         let has_service = |(service, tags): &(&str, &[String])| {
-            let has_tag = || tags.iter().any(|tag| matches(&self.tag_filter, tag));
-            matches(&self.service_filter, service) && (self.tag_filter.is_empty() || has_tag())
+            is_service(service)
+                && (self.tag_filter.is_empty() || tags.iter().any(|tag| is_tag(tag)))
         };
-        matches(&self.node_filter, node)
-            && (self.service_filter.is_empty() || services.iter().any(has_service))
+        is_node(node) && (self.service_filter.is_empty() || services.iter().any(has_service))
     }
 }
 

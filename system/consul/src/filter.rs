@@ -83,7 +83,13 @@ impl Filter {
 
 /// Compiles a client's regular expression within the limit of memory.
 pub fn pattern(text: &str) -> Result<Regex> {
-    let mut builder = RegexBuilder::new(text);
+    // These classes are ASCII in Consul. As classes of Unicode, a few of them would exceed the limit.
+    let classes =
+        [(r"\w", "[[:word:]]"), (r"\W", "[[:^word:]]"), (r"\d", "[0-9]"), (r"\D", "[^0-9]")];
+    let ascii =
+        |part: &str| classes.iter().fold(part.to_owned(), |it, (from, to)| it.replace(from, to));
+    let mut builder =
+        RegexBuilder::new(&text.split(r"\\").map(ascii).collect::<Vec<_>>().join(r"\\"));
     builder.size_limit(MAX_PATTERN_BYTES).dfa_size_limit(MAX_PATTERN_BYTES);
     builder.build().map_err(|error| {
         let error = error.to_string();

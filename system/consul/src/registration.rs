@@ -211,6 +211,11 @@ fn listed_checks(fields: Fields<'_>) -> Result<Vec<Fields<'_>>> {
 /// The body of `/v1/agent/service/register`.
 pub fn agent_service(fields: Fields<'_>, node: &str) -> Result<(Instance, Vec<Check>)> {
     let (instance, listed) = (instance(fields, node, "Name")?, listed_checks(fields)?);
+    if instance.id == crate::catalog::OWN_SERVICE {
+        return Err(Error::invalid(
+            "the service id \"consul\" is the member's own: choose another ID",
+        ));
+    }
     let mut checks = Vec::new();
     for (own, number) in listed.iter().zip(1..) {
         let id = match own.text("CheckID")? {

@@ -164,7 +164,10 @@ impl<'a> Operation<'a> {
             (_, entry) => entry.ok_or_else(|| failed("doesn't exist"))?,
         };
         require(verb != "check-index" || has_index(Some(entry.modify_index), index), stale)?;
-        require(verb != "check-session" || entry.session == session, not_held)?;
+        require(
+            verb != "check-session" || !session.is_empty() && entry.session == session,
+            not_held,
+        )?;
         let value = if verb.starts_with("get") { entry.value.clone() } else { Default::default() };
         Ok(vec![json!({"KV": Entry { value, ..entry }.json()})])
     }

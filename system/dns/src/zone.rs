@@ -68,6 +68,7 @@ fn address_data(ip: IpAddr) -> (u16, [u8; 16], usize) {
 }
 
 fn host_name(host: &str) -> Option<Vec<u8>> {
+    host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte)).then_some(())?;
     encode_name(&[host.strip_suffix('.').unwrap_or(host)])
 }
 

@@ -163,3 +163,25 @@ fn a_member_runs_only_its_own_monitored_checks() {
     world.change(|draft| catalogue::join(draft, "n1", "10.0.0.2", 2)).unwrap();
     assert_eq!((world.monitor.count(), world.monitor.report(world.now)), (0, None));
 }
+
+#[test]
+fn a_new_ttl_check_does_not_keep_a_returning_member_down() {
+    let mut world = healthy(probed());
+    world.change(|draft| catalogue::mark_down(draft, "N1")).unwrap();
+    let probe = Probe::Ttl { ttl_ms: 3_600_000 };
+    world.register("job", Definition { probe, ..Definition::default() }, 0);
+    (0..3).for_each(|_| world.step(100, |_| true));
+    assert_eq!(world.index.check("n1", MEMBER_CHECK).unwrap().status, Status::Passing);
+}
+
+#[test]
+fn other_registrations_cannot_take_a_running_check_away() {
+    let mut world = healthy(probed());
+    let running = world.index.check("n1", "a").unwrap().record.clone();
+    let stored = Check { monitored: false, ..running.clone() };
+    assert!(world.change(|draft| catalogue::put_check(draft, &stored)).is_err());
+    let mut other = world.index.instances_on("n1").next().unwrap().record.clone();
+    other.id = "b".to_owned();
+    let checks = [running];
+    assert!(world.change(|draft| catalogue::register(draft, &other, &checks, 0, true)).is_err());
+}

@@ -133,17 +133,9 @@ impl Discovery for DiscoveryService {
             for node in copies {
                 catalogue::delete_instance(draft, &node, &new.id)?;
             }
-            for check in &checks {
-                let old = catalogue::check(draft, node, &check.id)?;
-                if old.is_some_and(|old| old.instance != new.id) {
-                    let why = format!("the check id {:?} is in use: choose another", check.id);
-                    return Err(Error::Invalid(why));
-                }
-            }
             Ok(())
         };
-        let registered =
-            service.register_here(&caller, new.clone(), checks.clone(), lease, true, prepare);
+        let registered = service.register_here(&caller, new.clone(), checks, lease, true, prepare);
         let revision = registered.await?;
         let instance = shared.read(|index| index.entry(node, &new.id).map(convert::instance));
         Ok(Response::new(pb::DiscoveryRegisterResponse { revision, instance }))
