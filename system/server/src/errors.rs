@@ -315,7 +315,7 @@ pub fn unknown_keyspace(name: &str) -> Status {
 /// The error for calls whose API does not reach eventual keyspaces.
 pub fn eventual_keyspace(name: &str) -> Status {
     Status::failed_precondition(format!(
-        "quorate: keyspace {name:?} is eventual: {EVENTUAL_KEYSPACE}"
+        "quorate: this call needs a strong keyspace, and keyspace {name:?} is eventual: {EVENTUAL_KEYSPACE}"
     ))
 }
 

@@ -11,7 +11,6 @@ use crate::front::accept::Thread;
 use crate::front::listen::{Listener, Serves, cannot_listen};
 use crate::front::waiting::answer_probes;
 use crate::front::{Front, FrontOptions};
-use crate::ids::IdsService;
 use crate::keyspace::Keyspaces;
 use crate::keyspace::admin::KeyspaceService;
 use crate::keyspace::forward::Members;
@@ -30,7 +29,6 @@ use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
 use quorate_wire::native::v1::backup_server::BackupServer;
 use quorate_wire::native::v1::gossip_server::GossipServer;
-use quorate_wire::native::v1::ids_server::IdsServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
 use std::io;
@@ -350,7 +348,6 @@ fn router(
         .add_service(placement.max_decoding_message_size(limit))
         .add_service(gossip.max_decoding_message_size(limit))
         .add_service(backup.max_decoding_message_size(limit))
-        .add_service(IdsServer::new(IdsService(service.clone())).max_decoding_message_size(limit))
         .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)

@@ -11,6 +11,7 @@ use crate::etcd::lease::LeaseService;
 use crate::etcd::lock::LockService;
 use crate::etcd::maintenance::MaintenanceService;
 use crate::etcd::watch::WatchService;
+use crate::ids::IdsService;
 use crate::member::{corruption, learner};
 use crate::redis::strong::RedisService;
 use crate::service::Service;
@@ -20,6 +21,7 @@ use quorate_wire::etcd::v3electionpb::election_server::ElectionServer;
 use quorate_wire::etcd::v3lockpb::lock_server::LockServer;
 use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::native::v1::guard_server::GuardServer;
+use quorate_wire::native::v1::ids_server::IdsServer;
 use quorate_wire::native::v1::redis_server::RedisServer;
 use quorate_wire::native::v1::streams_server::StreamsServer;
 use quorate_wire::range_raw::RawKvServer;
@@ -43,6 +45,8 @@ pub struct Services {
     pub data: DataServer<DataService>,
     /// The service for event streams.
     pub streams: StreamsServer<StreamsService>,
+    /// The service for unique ids, whose calls reach only the default keyspace.
+    pub ids: IdsServer<IdsService>,
     /// The router for all other services and for unknown calls.
     pub rest: Routes,
 }
@@ -74,6 +78,7 @@ impl Services {
             lease: lease.max_decoding_message_size(limit),
             data: data.max_decoding_message_size(limit),
             streams: streams.max_decoding_message_size(limit),
+            ids: IdsServer::new(IdsService(service.clone())).max_decoding_message_size(limit),
             rest,
         }
     }
@@ -94,6 +99,8 @@ impl Services {
             self.data.clone().call(request).await
         } else if path.starts_with("/quorate.v1.Streams/") {
             self.streams.clone().call(request).await
+        } else if path.starts_with("/quorate.v1.Ids/") {
+            self.ids.clone().call(request).await
         } else {
             self.rest.clone().call(request).await
         };
