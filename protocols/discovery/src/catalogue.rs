@@ -101,7 +101,7 @@ pub fn register(
     lease: i64,
     replace_checks: bool,
 ) -> Result<(), Error> {
-    for id in checks.iter().map(|check| &check.id) {
+    for id in checks.iter().map(|check| &check.id).filter(|id| *id != MEMBER_CHECK) {
         let is_free = check(draft, &new.node, id)?.is_none_or(|old| old.instance == new.id);
         require(is_free, || format!("the check id {id:?} is in use: choose another"))?;
     }

@@ -4,10 +4,16 @@ use std::sync::OnceLock;
 
 use bytes::{Bytes, BytesMut};
 use prost::Message as _;
-use prost_reflect::{Kind, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{DynamicMessage, Kind, MessageDescriptor, MethodDescriptor};
 use quorate_server::transcode::{self, Splitter, framed, json, parse};
 
 use crate::Target;
+
+/// True if two encodings differ at most in the order of the entries of maps.
+fn is_same_message(kind: &MessageDescriptor, one: &[u8], other: &[u8]) -> bool {
+    let decode = |bytes| DynamicMessage::decode(kind.clone(), bytes).expect("it was just encoded");
+    one == other || one.len() == other.len() && decode(one) == decode(other)
+}
 
 /// Converts JSON to the request of a call, which the first byte selects, and back.
 pub const GATEWAY_REQUEST: Target = Target {
@@ -36,10 +42,11 @@ pub const GATEWAY_REQUEST: Target = Target {
         let bytes = message.encode_to_vec();
         let frame = framed(&input, text).expect("it was read before");
         assert_eq!(frame[..5], [&[0][..], &(bytes.len() as u32).to_be_bytes()].concat());
-        assert_eq!(frame[5..], bytes);
+        assert!(is_same_message(&input, &frame[5..], &bytes));
         let written = json(&input, bytes.clone().into()).expect("what was read can be written");
         let again = parse(&input, &written).expect("what was written can be read");
-        assert_eq!(again.encode_to_vec(), bytes, "{}", String::from_utf8_lossy(&written));
+        let is_same = is_same_message(&input, &again.encode_to_vec(), &bytes);
+        assert!(is_same, "{}", String::from_utf8_lossy(&written));
     },
 };
 
@@ -64,7 +71,12 @@ pub const GATEWAY_ANSWER: Target = Target {
         match parse(&output, &written) {
             Ok(message) => {
                 let again = json(&output, message.encode_to_vec().into()).expect("once more");
-                assert_eq!(again, written);
+                // The entries of a map have no order.
+                let tree = |text| serde_json::from_slice::<serde_json::Value>(text).expect("JSON");
+                assert!(
+                    again == written
+                        || again.len() == written.len() && tree(&again) == tree(&written)
+                );
             }
             // A response is no deeper than its transaction, whose depth is limited.
             Err(error) => assert!(error.message().contains("recursion limit"), "{error}"),

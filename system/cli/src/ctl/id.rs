@@ -15,10 +15,6 @@ use crate::columns;
 
 /// Unique ids that sort by time
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:
-  quorate id next --count 1000
-  quorate id decode 1541815603606036480
-  quorate id layout --epoch 2026-01-01 --worker-bits 6 --sequence-bits 16")]
 pub struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -27,18 +23,23 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Print new ids, one in each line
+    #[command(after_help = "Example:\n  quorate id next --count 1000")]
     Next {
         /// The number of ids, at most 100000
         #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
         count: u32,
     },
     /// Print the time, the worker and the sequence of ids
+    #[command(after_help = "Example:\n  quorate id decode 1541815603606036480")]
     Decode {
         /// Ids of this cluster
         #[arg(required = true)]
         ids: Vec<u64>,
     },
     /// Show how the bits of an id are divided, or change that before the first id
+    #[command(
+        after_help = "Example:\n  quorate id layout --epoch 2026-01-01 --worker-bits 6 --sequence-bits 16"
+    )]
     Layout(LayoutChange),
 }
 

@@ -216,7 +216,7 @@ impl From<StreamError> for Failure {
                 Failure::new(LOST_RACE, error)
             }
             (Some(StreamReason::Removed), error) => {
-                Failure::new(ERROR, format!("{error}\n{AFTER_REMOVAL}"))
+                Failure::new(ERROR, format!("{error}. {AFTER_REMOVAL}"))
             }
             (_, error) => Failure::new(ERROR, error),
         }

@@ -19,6 +19,7 @@ fn is_of_the_cluster(rpc: Rpc) -> bool {
         "/quorate.v1.Backup/",
         "/quorate.v1.Discovery/",
         "/quorate.v1.Gossip/",
+        "/quorate.v1.Ids/",
         "/quorate.v1.Keyspace/",
         "/quorate.v1.Placement/",
     ];

@@ -202,7 +202,10 @@ async fn a_member_without_a_majority_takes_writes_unless_it_must_doubt_its_users
     };
     for (change, has_users) in [("user add ada:pw", true), ("user delete ada", false)] {
         run(&cluster, change).await.ok();
-        cluster.client().await.read("applied").await;
+        // The log records a commit with later entries. Only then does a member know the change after a restart.
+        for value in ["1", "2", "3"] {
+            cluster.client().await.write("later", value).await;
+        }
         [1, 2].iter().for_each(|other| cluster.signal(*other, Signal::STOP));
         start_alone(&mut cluster).await;
         if has_users {
