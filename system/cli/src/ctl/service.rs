@@ -34,18 +34,23 @@ enum Command {
     #[command(after_help = EXAMPLES)]
     Register(Box<Register>),
     /// Removes an instance
+    #[command(after_help = "Example:\n  quorate service deregister web-8080")]
     Deregister(Target),
     /// Tells the TTL check of an instance that the instance is alive
+    #[command(after_help = "Example:\n  quorate service heartbeat worker --status warning")]
     Heartbeat(Heartbeat),
     /// Lists the services with the numbers of their instances
+    #[command(after_help = "Example:\n  quorate service list")]
     List {
         /// Ask only one member, which needs no quorum and may be behind
         #[arg(long)]
         local: bool,
     },
     /// Shows the healthy instances of a service
+    #[command(after_help = "Example:\n  quorate service resolve web --all")]
     Resolve(Query),
     /// Shows the healthy instances of a service, and again after each change
+    #[command(after_help = "Example:\n  quorate service watch web -w json")]
     Watch(Query),
 }
 
