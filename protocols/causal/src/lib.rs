@@ -63,10 +63,12 @@ mod message;
 #[doc(hidden)]
 pub mod mutants;
 mod replica;
+mod session;
 mod state;
 mod token;
 
 pub use message::{Action, Answer, Call, Error, Event, Message, Refusal, Request, Write};
 pub use replica::{Config, Replica};
+pub use session::{Access, Dependencies, Guarantees, Session, SessionError, SessionToken};
 pub use state::{State, Update, Version};
 pub use token::{Origin, Token, TokenError};

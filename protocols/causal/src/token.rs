@@ -168,7 +168,7 @@ impl fmt::Debug for Token {
     }
 }
 
-fn write_integer(mut rest: u64, bytes: &mut Vec<u8>) {
+pub(crate) fn write_integer(mut rest: u64, bytes: &mut Vec<u8>) {
     while rest >= 0x80 {
         bytes.push(rest as u8 | 0x80);
         rest >>= 7;
@@ -177,7 +177,7 @@ fn write_integer(mut rest: u64, bytes: &mut Vec<u8>) {
 }
 
 /// Reads an integer in its shortest form, so that a token has one encoding only.
-fn read_integer(bytes: &[u8], at: &mut usize) -> Result<u64, TokenError> {
+pub(crate) fn read_integer(bytes: &[u8], at: &mut usize) -> Result<u64, TokenError> {
     let start = *at;
     let mut value = 0;
     for shift in (0..64).step_by(7) {

@@ -21,6 +21,8 @@ pub(crate) const PLACE_LEVEL: u32 = 5;
 pub const EVENTUAL_LEVEL: u32 = 6;
 /// Builds below this level cannot read eventual keyspaces with a layout, with limits or with a rule for conflicts.
 pub const PARTITION_LEVEL: u32 = 7;
+/// Builds below this level cannot read causal keyspaces.
+pub const CAUSAL_LEVEL: u32 = 9;
 
 /// Builds below this level cannot read permissions in other keyspaces than the default one.
 pub const RIGHTS_LEVEL: u32 = 5;

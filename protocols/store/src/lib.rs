@@ -110,7 +110,9 @@ pub use caller::{Caller, Fence, User};
 pub use command::*;
 pub use compare::{Verdict, in_common, judge};
 pub use cursor::{Batch, Cursor, Delivery, Polled, Watch};
-pub use downgrade::{Downgrade, EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, RIGHTS_LEVEL};
+pub use downgrade::{
+    CAUSAL_LEVEL, Downgrade, EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, RIGHTS_LEVEL,
+};
 pub use draft::Draft;
 pub use fingerprint::{FINGERPRINT, Fingerprint, Fingerprints};
 pub use guard::{Fenced, Guard, GuardChange, GuardTable, MAX_GUARDS};

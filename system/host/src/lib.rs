@@ -60,6 +60,7 @@ mod quarantine;
 mod read_barrier;
 mod replicas;
 pub mod rescue;
+mod session;
 pub mod slow;
 mod start;
 pub mod stats;
@@ -78,6 +79,7 @@ pub use options::{HostOptions, MemberInfo, cluster_id, member_id};
 pub use peers::PeerTls;
 pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
+pub use session::SharedSession;
 pub use start::start;
 pub use status::Status;
 pub use tokens::Tokens;
@@ -181,6 +183,11 @@ impl Member {
 impl Host {
     /// The cluster's id.
     pub fn cluster_id(&self) -> u64 {
+        self.member.cluster_id
+    }
+
+    /// Identifies the history of this cluster's data. Positions and session tokens of another history mean nothing here.
+    pub fn history_id(&self) -> u64 {
         self.member.cluster_id
     }
 

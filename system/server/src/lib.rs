@@ -44,6 +44,7 @@ mod run;
 mod serve_error;
 mod service;
 mod services;
+mod session;
 mod streams;
 mod tls_settings;
 mod trace;

@@ -1,20 +1,21 @@
 //! Routes each gRPC call to the services of its keyspace, after it has identified the caller.
 
 use crate::access::caller;
-use crate::errors;
 use crate::keyspace::{Destination, Keyspaces, Target};
 use crate::services::Services;
-use quorate_wire::failure;
+use crate::{errors, session};
+use quorate_wire::{SESSION_METADATA, failure};
 use std::convert::Infallible;
+use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tower::Service as _;
 
 /// The services of all keyspaces.
 pub struct Router {
-    /// Those of the default keyspace, and those that concern the whole cluster.
+    /// The services of the default keyspace, and the services that concern the whole cluster.
     pub services: Services,
-    /// Those of the other keyspaces.
+    /// The services of the other keyspaces.
     pub keyspaces: Keyspaces,
 }
 
@@ -24,11 +25,33 @@ impl Router {
         caller::authorize(&self.services.service, request, |request| self.pass(request)).await
     }
 
-    async fn pass(&self, request: Request<Body>) -> Response<Body> {
-        let destination = Destination::of(&request);
-        match self.keyspaces.find(&self.services.service, destination).await {
-            Ok(Target::Default) => self.services.serve(request).await,
-            Ok(Target::Here(keyspace)) => {
+    async fn pass(&self, mut request: Request<Body>) -> Response<Body> {
+        let service = &self.services.service;
+        let target = match self.keyspaces.find(service, Destination::of(&request)).await {
+            Ok(target) => target,
+            Err(refusal) => return not_applied(&refusal),
+        };
+        // The member that serves a forwarded call also continues its session.
+        let has_session = request.headers().contains_key(SESSION_METADATA)
+            && request.uri().path().starts_with("/quorate.v1.Data/")
+            && !matches!(target, Target::There(_));
+        if !has_session {
+            return self.serve(target, request).await;
+        }
+        let session = match session::of_call(service, request.headers()) {
+            Ok(session) => session,
+            Err(refusal) => return not_applied(&refusal),
+        };
+        request.extensions_mut().insert(session.clone());
+        let mut response = self.serve(target, request).await;
+        session::attach(&session, &mut response);
+        response
+    }
+
+    async fn serve(&self, target: Target, request: Request<Body>) -> Response<Body> {
+        match target {
+            Target::Default => self.services.serve(request).await,
+            Target::Here(keyspace) => {
                 let host = &keyspace.services.service.host;
                 let mut closed = host.closed();
                 tokio::select! {
@@ -36,20 +59,21 @@ impl Router {
                     _ = closed.wait_for(|closed| *closed) => errors::keyspace_closed(host).into_http(),
                 }
             }
-            Ok(Target::Eventual(mut data)) => {
+            Target::Eventual(mut data) => {
                 let answered = data.call(request).await;
                 answered.unwrap_or_else(|never: Infallible| match never {})
             }
-            Ok(Target::There(mut keeper)) => {
+            Target::There(mut keeper) => {
                 let answered = keeper.call(request).await;
                 answered.unwrap_or_else(|never: Infallible| match never {})
             }
-            // No service has seen the call, so a client may repeat a write too.
-            Err(refusal) => {
-                failure::attach(&refusal, &failure::of_code(&refusal, true)).into_http()
-            }
         }
     }
+}
+
+/// The response to a call that no service has seen. A client may repeat it, even if it writes.
+fn not_applied(refusal: &Status) -> Response<Body> {
+    failure::attach(refusal, &failure::of_code(refusal, true)).into_http()
 }
 
 /// Says that this release does not implement the method.

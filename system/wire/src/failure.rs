@@ -6,13 +6,16 @@ use bytes::Bytes;
 use prost::Message;
 use tonic::{Code, Status};
 
-use crate::native::v1::{Failure, Outcome, StreamRefusal};
+use crate::native::v1::{Failure, MissingWrite, Outcome, StreamRefusal};
 
 /// The type of the detail, as `google.protobuf.Any` names it.
 pub const TYPE_URL: &str = "type.googleapis.com/quorate.v1.Failure";
 
 /// The type of the second detail that a refused call of `quorate.v1.Streams` has.
 pub const STREAM_REFUSAL_URL: &str = "type.googleapis.com/quorate.v1.StreamRefusal";
+
+/// The type of the second detail of a call that has waited in vain for the writes of its session.
+pub const MISSING_WRITE_URL: &str = "type.googleapis.com/quorate.v1.MissingWrite";
 
 /// How the message of a FAILED_PRECONDITION begins if the operation does not fit the value of its key.
 pub const REFUSED_BY_KEY: &str = "quorate: key ";
@@ -69,6 +72,27 @@ pub fn attach(status: &Status, failure: &Failure) -> Status {
 pub fn attach_stream_refusal(status: &Status, refusal: &StreamRefusal) -> Status {
     let failure = any(TYPE_URL, &of_code(status, true));
     with_details(status, vec![failure, any(STREAM_REFUSAL_URL, refusal)])
+}
+
+/// The status of a call that has waited in vain for a write of its session. The call was not applied.
+pub fn of_missing_write(missing: &MissingWrite) -> Status {
+    let MissingWrite { keyspace, actor, needed, applied } = missing;
+    let what = match actor {
+        0 => format!("position {needed} of keyspace {keyspace:?}, and this member is at {applied}"),
+        _ => format!(
+            "write {needed} of actor {actor} in keyspace {keyspace:?}, and this member has {applied} writes of that actor"
+        ),
+    };
+    let status = Status::unavailable(format!(
+        "quorate: the session depends on {what}: nothing was applied; ask another member, try again later, or begin a new session"
+    ));
+    let failure = any(TYPE_URL, &of_code(&status, true));
+    with_details(&status, vec![failure, any(MISSING_WRITE_URL, missing)])
+}
+
+/// Reads which write of its session a call has waited for in vain, if it has.
+pub fn missing_write(status: &Status) -> Option<MissingWrite> {
+    detail(status, MISSING_WRITE_URL)
 }
 
 fn any(type_url: &str, message: &impl Message) -> Any {

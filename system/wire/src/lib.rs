@@ -10,6 +10,15 @@
 /// The metadata with the name of the keyspace that a call concerns.
 pub const KEYSPACE_METADATA: &str = "quorate-keyspace";
 
+/// The metadata with the session token, in calls of `quorate.v1.Data` and in their responses.
+pub const SESSION_METADATA: &str = "quorate-session";
+
+/// The metadata with the names of the guarantees that a session asks for.
+pub const GUARANTEES_METADATA: &str = "quorate-session-guarantees";
+
+/// The metadata with the milliseconds that a call may wait for the writes that its session depends on.
+pub const SESSION_WAIT_METADATA: &str = "quorate-session-wait-ms";
+
 /// The end of the error for a call of etcd's API to an eventual keyspace. Clients can then use `quorate.v1.Data`.
 pub const EVENTUAL_KEYSPACE: &str =
     "quorate.v1.Data and the Redis API reach it, etcd's API does not";

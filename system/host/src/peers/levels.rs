@@ -25,8 +25,8 @@ use std::sync::Mutex;
 /// 1: keys, transactions, leases, compactions, alarms. 2: callers, members, users and roles,
 /// checkpoints of audit logs. 3: downgrades. 4: keyspaces. 5: rights on keyspaces, zones and
 /// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
-/// 8: unique ids.
-pub const LEVEL: u32 = 8;
+/// 8: unique ids. 9: causal keyspaces.
+pub const LEVEL: u32 = 9;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
 pub const COMPARES_KEYSPACES: u32 = 5;

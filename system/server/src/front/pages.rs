@@ -48,8 +48,9 @@ pub async fn answer(
             ("access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE"),
             (
                 "access-control-allow-headers",
-                "accept, content-type, authorization, quorate-keyspace",
+                "accept, content-type, authorization, quorate-keyspace, quorate-session, quorate-session-guarantees, quorate-session-wait-ms",
             ),
+            ("access-control-expose-headers", "quorate-session"),
         ];
         for (name, value) in words {
             headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));

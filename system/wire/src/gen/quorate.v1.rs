@@ -37,6 +37,23 @@ pub struct Failure {
     #[prost(string, tag = "4")]
     pub message: ::prost::alloc::string::String,
 }
+/// A write that a session depends on, and that did not reach the answering member in time.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MissingWrite {
+    /// The name of the keyspace.
+    #[prost(string, tag = "1")]
+    pub keyspace: ::prost::alloc::string::String,
+    /// The actor id of the replica that took the write in a causal keyspace. 0 if the member lacks a revision of a strong keyspace, or a change of the
+    /// replicas of a causal one.
+    #[prost(uint64, tag = "2")]
+    pub actor: u64,
+    /// The number of the write among those of its actor, or the revision.
+    #[prost(uint64, tag = "3")]
+    pub needed: u64,
+    /// The number or revision up to which the member has all writes.
+    #[prost(uint64, tag = "4")]
+    pub applied: u64,
+}
 /// A key with its value.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Item {
@@ -547,6 +564,11 @@ pub enum Level {
     /// Those that some replicas of an eventual keyspace have: as many as Served.replicas says. No write is missing that W replicas had acknowledged before
     /// the request was sent, if W and Served.replicas together exceed Served.all_replicas.
     Quorum = 3,
+    /// All that the session depends on, and with each write all writes that came before it. The level of causal keyspaces. A strong keyspace answers
+    /// with LEVEL_SEQUENTIAL.
+    Causal = 4,
+    /// The writes of a strong keyspace up to some point of its one order. That point is not before any that the session has seen.
+    Sequential = 5,
 }
 impl Level {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -559,6 +581,8 @@ impl Level {
             Self::Local => "LEVEL_LOCAL",
             Self::Linearizable => "LEVEL_LINEARIZABLE",
             Self::Quorum => "LEVEL_QUORUM",
+            Self::Causal => "LEVEL_CAUSAL",
+            Self::Sequential => "LEVEL_SEQUENTIAL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -568,6 +592,8 @@ impl Level {
             "LEVEL_LOCAL" => Some(Self::Local),
             "LEVEL_LINEARIZABLE" => Some(Self::Linearizable),
             "LEVEL_QUORUM" => Some(Self::Quorum),
+            "LEVEL_CAUSAL" => Some(Self::Causal),
+            "LEVEL_SEQUENTIAL" => Some(Self::Sequential),
             _ => None,
         }
     }
@@ -632,6 +658,17 @@ pub mod data_client {
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
     /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
     /// | all others | unknown | no | read before you repeat a write |
+    ///
+    /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
+    ///
+    /// | metadata | in | meaning |
+    /// |---|---|---|
+    /// | quorate-session | request | the token of the last response, or "new". Several tokens, separated by commas, are merged |
+    /// | quorate-session | response | the next token. It covers the token of the request. Causal keyspaces always send it, others if the request has one |
+    /// | quorate-session-guarantees | request | some of read-your-writes, monotonic-reads, monotonic-writes and writes-follow-reads, separated by commas; all by default |
+    /// | quorate-session-wait-ms | request | how long the call waits for writes that the token names: 2,000 by default, 60,000 at most |
+    ///
+    /// A call that has waited in vain fails with UNAVAILABLE. It was not applied, and its status has a MissingWrite among its details.
     #[derive(Debug, Clone)]
     pub struct DataClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -1010,6 +1047,17 @@ pub mod data_server {
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
     /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
     /// | all others | unknown | no | read before you repeat a write |
+    ///
+    /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
+    ///
+    /// | metadata | in | meaning |
+    /// |---|---|---|
+    /// | quorate-session | request | the token of the last response, or "new". Several tokens, separated by commas, are merged |
+    /// | quorate-session | response | the next token. It covers the token of the request. Causal keyspaces always send it, others if the request has one |
+    /// | quorate-session-guarantees | request | some of read-your-writes, monotonic-reads, monotonic-writes and writes-follow-reads, separated by commas; all by default |
+    /// | quorate-session-wait-ms | request | how long the call waits for writes that the token names: 2,000 by default, 60,000 at most |
+    ///
+    /// A call that has waited in vain fails with UNAVAILABLE. It was not applied, and its status has a MissingWrite among its details.
     #[derive(Debug)]
     pub struct DataServer<T> {
         inner: Arc<T>,

@@ -33,9 +33,16 @@ use transcode::{calls, framed};
 /// Headers with this prefix become metadata.
 const METADATA_PREFIX: &str = "grpc-metadata-";
 
-/// Headers that become metadata under their own names: the deadline, the trace that the call belongs to, and its keyspace.
-const PASSED: [&str; 4] =
-    ["grpc-timeout", "traceparent", "tracestate", quorate_wire::KEYSPACE_METADATA];
+/// Headers that become metadata under their own names: the deadline, the trace that the call belongs to, its keyspace and its session.
+const PASSED: [&str; 7] = [
+    "grpc-timeout",
+    "traceparent",
+    "tracestate",
+    quorate_wire::KEYSPACE_METADATA,
+    quorate_wire::SESSION_METADATA,
+    quorate_wire::GUARANTEES_METADATA,
+    quorate_wire::SESSION_WAIT_METADATA,
+];
 
 /// The body of a call that the gateway makes.
 pub type CallBody = http_body_util::combinators::UnsyncBoxBody<Bytes, Status>;
@@ -89,11 +96,16 @@ impl Gateway {
             }
         };
         let answer = call(made(method, &head.headers, body)).await;
-        if method.is_server_streaming() {
+        let token = answer.headers().get(quorate_wire::SESSION_METADATA).cloned();
+        let mut response = if method.is_server_streaming() {
             output::stream(method.output(), answer).await
         } else {
             output::one(service, method.output(), answer).await
+        };
+        if let Some(token) = token {
+            response.headers_mut().insert(quorate_wire::SESSION_METADATA, token);
         }
+        response
     }
 
     /// Reads the only message of a request. An empty body is an empty message. Anything after the first object is ignored.

@@ -1,0 +1,49 @@
+//! The session of a call or a connection, which its concurrent requests share.
+
+use quorate_causal::{Access, Dependencies, Guarantees, Session, SessionError, SessionToken};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+/// A client's session while this member serves it. Clones share the session.
+#[derive(Clone, Debug)]
+pub struct SharedSession {
+    session: Arc<Mutex<Session>>,
+    /// How long a request waits for the writes that the session depends on.
+    pub wait: Duration,
+}
+
+impl SharedSession {
+    /// How long a request waits unless its client chooses.
+    pub const DEFAULT_WAIT: Duration = Duration::from_secs(2);
+    /// The longest wait that a client may choose.
+    pub const MAX_WAIT: Duration = Duration::from_secs(60);
+
+    /// Continues the session of a token in the cluster with this [history id](crate::Host::history_id).
+    ///
+    /// # Errors
+    /// The token comes from another cluster, or from before a restore.
+    pub fn resume(
+        history: u64,
+        token: &SessionToken,
+        guarantees: Guarantees,
+    ) -> Result<SharedSession, SessionError> {
+        let session = Arc::new(Mutex::new(Session::resume(history, token, guarantees)?));
+        Ok(SharedSession { session, wait: SharedSession::DEFAULT_WAIT })
+    }
+
+    /// The session.
+    pub fn lock(&self) -> MutexGuard<'_, Session> {
+        self.session.lock().expect("no holder of this lock panics")
+    }
+
+    /// The revision that a read of a strong keyspace must show at least.
+    pub fn least_revision(&self, keyspace: u64) -> u64 {
+        self.lock().demands(Access::Read).map_or(0, |demanded| demanded.position(keyspace))
+    }
+
+    /// Records that a request has read or written a strong keyspace at a revision.
+    pub fn observe_revision(&self, access: Access, keyspace: u64, revision: i64) {
+        let revision = u64::try_from(revision).unwrap_or(0);
+        self.lock().observe(access, &Dependencies::revision(keyspace, revision));
+    }
+}

@@ -1,0 +1,60 @@
+//! Sessions of `quorate.v1.Data`: reads the token from the metadata of a call, and puts the new token into the metadata of the response.
+
+use crate::errors::short;
+use crate::service::Service;
+use http::{HeaderMap, HeaderValue, Response};
+use quorate_causal::{SessionError, SessionToken};
+use quorate_host::SharedSession;
+use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA};
+use std::borrow::Cow;
+use std::time::Duration;
+use tonic::Status;
+
+/// The session that the metadata of a call describes. Without a token the session is new.
+///
+/// # Errors
+/// The token, the guarantees or the time to wait are invalid.
+pub fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, Status> {
+    let text = |name| headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
+    let mut token = SessionToken::default();
+    // A client that continues several sessions sends all their tokens.
+    for value in headers.get_all(SESSION_METADATA) {
+        for part in String::from_utf8_lossy(value.as_bytes()).split(',') {
+            part.trim().parse().and_then(|other| token.merge(&other)).map_err(refused)?;
+        }
+    }
+    let guarantees = text(GUARANTEES_METADATA).map(|names| names.parse()).transpose();
+    let guarantees = guarantees.map_err(refused)?.unwrap_or_default();
+    let history = service.host.history_id();
+    let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
+    if let Some(wait) = text(SESSION_WAIT_METADATA) {
+        session.wait = checked_wait(wait)?;
+    }
+    Ok(session)
+}
+
+fn checked_wait(milliseconds: Cow<'_, str>) -> Result<Duration, Status> {
+    let wait = milliseconds.parse().ok().map(Duration::from_millis);
+    wait.filter(|wait| *wait <= SharedSession::MAX_WAIT).ok_or_else(|| {
+        Status::invalid_argument(format!(
+            "quorate: {SESSION_WAIT_METADATA} is {}, and must be a number from 0 to {}",
+            short(milliseconds.as_bytes()),
+            SharedSession::MAX_WAIT.as_millis()
+        ))
+    })
+}
+
+fn refused(error: SessionError) -> Status {
+    let message = format!("quorate: {error}");
+    match error {
+        SessionError::Foreign => Status::failed_precondition(message),
+        _ => Status::invalid_argument(message),
+    }
+}
+
+/// Puts the token of a session into the metadata of a response.
+pub fn attach<B>(session: &SharedSession, response: &mut Response<B>) {
+    let token = session.lock().token().to_string();
+    let token = HeaderValue::try_from(token).expect("a token is base64");
+    response.headers_mut().insert(SESSION_METADATA, token);
+}
