@@ -52,6 +52,8 @@ pub(crate) struct Attempts {
     mistaken: usize,
     /// The last error after a request was sent. Only reads are retried after such an error.
     last_error: Option<Error>,
+    /// The refusal of a member that lacks a write of the session.
+    missing: Option<Error>,
 }
 
 /// An attempt that has not ended.
@@ -113,12 +115,12 @@ impl Client {
         };
         match tokio::time::timeout_at(deadline, work).await {
             Ok(result) => result,
-            Err(_) => Err(self.out_of_time(attempts, after)),
+            Err(_) => Err(self.out_of_time(kind, attempts, after)),
         }
     }
 
     /// The error of a call that timed out: the most specific reason that is known.
-    fn out_of_time(&self, attempts: Attempts, after: Duration) -> Error {
+    fn out_of_time(&self, kind: Kind, attempts: Attempts, after: Duration) -> Error {
         let asked = attempts.asking.map(|asking| (asking, self.shared.picker.slot(asking.index)));
         if let Some((_, slot)) = asked {
             slot.doubt();
@@ -129,6 +131,10 @@ impl Client {
         let was_never_sent = asked.is_none_or(|(asking, slot)| {
             asking.closed_at.is_some() && slot.reach.count_if_closed() == asking.closed_at
         });
+        // An earlier refusal says nothing about a write that is under way at another member.
+        if let Some(missing) = attempts.missing.filter(|_| was_never_sent || kind == Kind::Read) {
+            return missing;
+        }
         if !was_never_sent {
             return Error::Timeout { after };
         }
@@ -155,6 +161,9 @@ impl Client {
     {
         let mut refreshed = false;
         loop {
+            if let Some(missing) = attempts.missing_everywhere(self) {
+                return Err(missing);
+            }
             let (index, slot) = attempts.next(self).await;
             if !self.check_endpoint(index, attempts).await {
                 continue;
@@ -296,6 +305,7 @@ impl Attempts {
             earlier_reasons: Vec::new(),
             mistaken: 0,
             last_error: None,
+            missing: None,
         }
     }
 
@@ -326,6 +336,11 @@ impl Attempts {
         self.mistaken == client.shared.picker.count()
     }
 
+    /// The final error once all endpoints were tried, if one of them has waited in vain for a write of the session.
+    pub(crate) fn missing_everywhere(&self, client: &Client) -> Option<Error> {
+        self.missing.clone().filter(|_| self.tried.len() >= client.shared.picker.count())
+    }
+
     /// Records how an attempt failed.
     pub(crate) fn note(&mut self, index: usize, slot: &Slot, error: &Error) {
         self.tried.push(index);
@@ -334,6 +349,9 @@ impl Attempts {
                 slot.mark(false);
                 self.mistaken += usize::from(slot.reach.mistake().is_some());
                 self.reasons.push(reasons.clone());
+            }
+            Error::Server { .. } if error.missing_write().is_some() => {
+                self.missing = Some(error.clone());
             }
             Error::Server { .. }
             | Error::ConnectionLost { .. }

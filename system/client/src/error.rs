@@ -13,6 +13,7 @@
 //! | the client refused the request: it is too large, or the settings are invalid | [`Error::Settings`] | not applied |
 //! | no connection could be opened; or the connection ended, or the member refused the stream, before the request was processed | [`Error::NotConnected`] | not applied |
 //! | a member could not pass the request on to one that keeps the keyspace | [`Error::NotConnected`] | not applied |
+//! | every member that answered lacks a write of the session | [`Error::Server`], see [`Error::missing_write`] | not applied |
 //! | a member answered with a status | [`Error::Server`] with its code and text | by its code, see below |
 //! | the connection broke, the response ended before it was complete, or a proxy said that no member is available | [`Error::ConnectionLost`] | unknown |
 //! | the response cannot be read: it is above the size limit of the client or a proxy, compressed, damaged, or an HTTP error page | [`Error::Server`] with [`Code::Unknown`] | unknown |
@@ -84,6 +85,7 @@ impl Error {
     #[must_use]
     pub fn outcome(&self) -> Outcome {
         match self {
+            Self::Server { .. } if self.missing_write().is_some() => Outcome::NotApplied,
             Self::Server { code, .. } => outcome_of_code(*code),
             Self::NotConnected { .. } | Self::Settings(_) => Outcome::NotApplied,
             Self::ConnectionLost { .. } | Self::Timeout { .. } => Outcome::Unknown,
@@ -115,6 +117,23 @@ impl Error {
             && self.to_string().ends_with(quorate_wire::EVENTUAL_KEYSPACE)
     }
 
+    /// The write that the [session](crate::data::Session) depends on, if the call failed because no member that answered has that write. Such a call
+    /// was not applied.
+    #[must_use]
+    pub fn missing_write(&self) -> Option<pb::MissingWrite> {
+        // `Server` has only a code and a text, and a new field would break the programs that match on it.
+        let Self::Server { code: Code::Unavailable, message } = self else { return None };
+        let (write, rest) = message.split_once('"')?;
+        let (keyspace, rest) = rest.split_once('"')?;
+        let numbers = |text: &str| -> Vec<u64> {
+            text.split(|it: char| !it.is_ascii_digit()).filter_map(|it| it.parse().ok()).collect()
+        };
+        let (write, applied) = (numbers(write), *numbers(rest).first()?);
+        let (needed, actor) = (*write.first()?, write.get(1).copied().unwrap_or(0));
+        let missing = pb::MissingWrite { keyspace: keyspace.to_owned(), actor, needed, applied };
+        (failure::of_missing_write(&missing).message() == message).then_some(missing)
+    }
+
     /// Makes the error of a failed call from its status.
     pub(crate) fn of(status: &Status, endpoint: &str) -> Self {
         let (code, message) = (status.code(), status.message().to_owned());
@@ -141,9 +160,10 @@ impl Error {
         let is_unprocessed = status.code() == Code::Unavailable
             && failure::of_status(status)
                 .is_some_and(|it| it.outcome() == pb::Outcome::NotApplied && it.retry);
-        match is_unprocessed {
+        let error = Self::of(status, endpoint);
+        match is_unprocessed && error.missing_write().is_none() {
             true => Self::NotConnected { reasons: format!("{endpoint} ({})", status.message()) },
-            false => Self::of(status, endpoint),
+            false => error,
         }
     }
 
@@ -174,6 +194,7 @@ impl Error {
         match self {
             Self::NotConnected { .. } => true,
             Self::ConnectionLost { .. } => read_only,
+            Self::Server { .. } if self.missing_write().is_some() => true,
             Self::Server { code, .. } => read_only && *code == Code::Unavailable,
             Self::Timeout { .. } | Self::Settings(_) => false,
         }

@@ -77,6 +77,9 @@ async fn open<R: Opens>(
     resumes: bool,
 ) -> (Attempts, Result<R::Stream, Error>) {
     while attempts.made < MAX_ATTEMPTS {
+        if let Some(missing) = attempts.missing_everywhere(&client) {
+            return (Attempts::new(), Err(missing));
+        }
         let (index, slot) = attempts.next(&client).await;
         if !client.check_endpoint(index, &mut attempts).await {
             continue;

@@ -1,6 +1,6 @@
 //! The errors of writes: each says whether the write was applied.
 
-use quorate_wire::native::v1::{Failure, OperationResult, Outcome, operation_result};
+use quorate_wire::native::v1::{Failure, MissingWrite, OperationResult, Outcome, operation_result};
 use tonic::Code;
 
 use crate::Error;
@@ -21,6 +21,12 @@ impl WriteError {
     #[must_use]
     pub fn is_conflict(&self) -> bool {
         matches!(self, Self::NotApplied(error) if error.code() == Some(Code::Aborted))
+    }
+
+    /// As [`Error::missing_write`].
+    #[must_use]
+    pub fn missing_write(&self) -> Option<MissingWrite> {
+        self.reason().missing_write()
     }
 
     /// The reason.

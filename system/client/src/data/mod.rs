@@ -13,6 +13,11 @@
 //! on the version ([`Data::put_if`]) can be repeated in any case, because it is applied once at most.
 //! Writes to [serial](Data::serial) keys are the exception: the client repeats them until its timeout, and they are applied once. A batch is not repeated.
 //!
+//! # Sessions
+//!
+//! Calls [in a session](Data::in_session) never go back to an older state, whichever member answers. A member that lacks a write of the session waits for
+//! it. If the write does not come, the client asks the other members once each, and then fails with [`Error::missing_write`].
+//!
 //! # Eventual keyspaces
 //!
 //! An eventual keyspace takes reads and writes at each of its replicas, also while these cannot reach each other. It has counters, sets and hashes, whose
@@ -24,12 +29,15 @@
 
 mod error;
 mod repeat;
+mod session;
 mod siblings;
 mod streams;
 mod updates;
 
 pub use error::WriteError;
+pub use quorate_causal::{Guarantees, SessionError, SessionToken};
 pub(crate) use repeat::IdleSeries;
+pub use session::Session;
 pub use siblings::Siblings;
 pub use streams::{Changes, Scan};
 
@@ -56,6 +64,7 @@ pub struct Data {
     timeout: Option<Duration>,
     /// How many replicas of an eventual keyspace have a write on disk, and how many a read compares. 0 for as many as the keyspace says.
     quorums: (u32, u32),
+    session: Option<Session>,
 }
 
 /// A value that was read, and how it was served.
@@ -81,6 +90,7 @@ impl Client {
             max_staleness_ms: None,
             timeout: self.shared.options.request_timeout,
             quorums: (0, 0),
+            session: None,
         }
     }
 }
@@ -108,6 +118,24 @@ impl Data {
     #[must_use]
     pub fn serial(self) -> Self {
         Self { level: pb::Level::Linearizable, quorums: (0, 0), ..self }
+    }
+
+    /// The same keys, with the least level that an answer must have.
+    #[must_use]
+    pub fn level(self, level: pb::Level) -> Self {
+        Self { level, ..self }
+    }
+
+    /// The same keys in a session. Every call sends the session's token, and the session takes the token of every answer. Handles of several keyspaces
+    /// can share one session.
+    #[must_use]
+    pub fn in_session(self, session: &Session) -> Self {
+        Self { session: Some(session.clone()), ..self }
+    }
+
+    fn session_for_call(&self) -> Option<Session> {
+        let endpoints = self.client.shared.picker.count();
+        self.session.as_ref().map(|session| session.for_call(self.timeout, endpoints))
     }
 
     /// The same keys with another timeout for each call, retries included, than that of the client.
@@ -272,7 +300,7 @@ impl Data {
     /// Reads keys as a request says, for instance the first hundred.
     #[must_use]
     pub fn scan_request(&self, request: pb::DataScanRequest) -> Scan {
-        Scan::new(&self.client, request, self.timeout)
+        Scan::new(self, request)
     }
 
     /// Runs operations that do not depend on each other. Each has its own result, in their order.
@@ -329,7 +357,7 @@ impl Data {
     #[must_use]
     pub fn watch_after(&self, keys: pb::Keys, position: &str) -> Changes {
         let (keys, after, level) = (Some(keys), position.to_owned(), self.level.into());
-        Changes::new(&self.client, pb::DataWatchRequest { keys, after, level })
+        Changes::new(self, pb::DataWatchRequest { keys, after, level })
     }
 
     async fn write<R: Message + Default>(
@@ -350,17 +378,19 @@ impl Data {
     /// Boxed and without type parameters, so that it is compiled once.
     fn send(&self, kind: Kind, rpc: Rpc, request: Vec<u8>) -> Exchange<'_> {
         let options = &self.client.shared.options;
-        let call = move |channel, request| {
-            let answer = encoded::unary(channel, options, rpc, request);
-            async move {
-                match answer.await {
+        Box::pin(async move {
+            let session = self.session_for_call();
+            let session = session.as_ref();
+            let call = move |channel, request| async move {
+                let send = |request| encoded::unary(channel, options, rpc, request);
+                match session::carry(session, request, send).await {
                     Ok(answer) => Ok(answer.map(Ok)),
                     Err(status) if kind == Kind::Write => not_applied(status),
                     Err(status) => Err(status),
                 }
-            }
-        };
-        Box::pin(self.client.call_within(self.timeout, kind, Bytes::from(request), call))
+            };
+            self.client.call_within(self.timeout, kind, Bytes::from(request), call).await
+        })
     }
 }
 

@@ -122,6 +122,8 @@ impl Data {
             };
             let was_slow = begun.elapsed() >= patience;
             let may_pass = match error.reason() {
+                // An attempt that the deadline cuts short would turn "not applied" into "unknown".
+                reason if reason.missing_write().is_some() => Instant::now() + patience < deadline,
                 Error::ConnectionLost { .. } | Error::Timeout { .. } => true,
                 Error::NotConnected { .. } => was_slow,
                 Error::Server { code: Code::ResourceExhausted, .. } => doubt.is_some(),

@@ -5,27 +5,54 @@ use std::time::Duration;
 
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::data_client::DataClient;
-use tonic::Streaming;
+use tonic::{Request, Response, Status, Streaming};
 
+use super::{Data, Session, session};
 use crate::channel::Channel;
 use crate::opener::{Opener, Opens, is_final};
 use crate::picker::Slot;
 use crate::{Client, Error};
 
 /// A request that can be sent again for what follows an answer.
-trait Resumes: Opens<Stream = Streaming<Self::Answer>> {
-    type Answer;
+trait Resumes: Clone + Send + Sync + 'static {
+    type Answer: Send + 'static;
+
+    /// Sends the request.
+    fn send(
+        service: DataClient<Channel>,
+        request: Request<Self>,
+    ) -> impl Future<Output = Result<Response<Streaming<Self::Answer>>, Status>> + Send;
 
     /// Moves the request behind an answer. Returns whether more can follow.
     fn pass(&mut self, answer: &Self::Answer) -> bool;
 }
 
+/// Such a request, and the session whose token goes with it.
+#[derive(Debug, Clone)]
+struct Call<R> {
+    request: R,
+    session: Option<Session>,
+}
+
+impl<R: Resumes> Opens for Call<R> {
+    type Stream = Streaming<R::Answer>;
+
+    async fn open_at(&self, client: &Client, slot: &Slot) -> Result<Self::Stream, Error> {
+        let request = client.request(slot, self.request.clone()).await?;
+        let limit = client.options().max_answer_bytes;
+        let service = DataClient::new(slot.channel.clone()).max_decoding_message_size(limit);
+        let send = |request| R::send(service, request);
+        let answers = session::carry(self.session.as_ref(), request, send).await;
+        Ok(answers.map_err(|status| Error::of(&status, &slot.name))?.into_inner())
+    }
+}
+
 /// The answers to such a request.
 #[derive(Debug)]
 struct Answers<R: Resumes> {
-    request: R,
+    call: Call<R>,
     stream: Option<Streaming<R::Answer>>,
-    opener: Opener<R>,
+    opener: Opener<Call<R>>,
     /// An answer has come.
     has_begun: bool,
     /// The next answer is the first of its stream.
@@ -34,9 +61,10 @@ struct Answers<R: Resumes> {
 }
 
 impl<R: Resumes> Answers<R> {
-    fn new(client: &Client, request: R) -> Self {
-        let (stream, opener) = (None, Opener::new(client));
-        Self { request, stream, opener, has_begun: false, is_new: false, has_ended: false }
+    fn new(data: &Data, request: R) -> Self {
+        let call = Call { request, session: data.session_for_call() };
+        let (stream, opener) = (None, Opener::new(&data.client));
+        Self { call, stream, opener, has_begun: false, is_new: false, has_ended: false }
     }
 
     /// The next answer, and whether it is the first one after a connection broke. `None` at the end of the stream. Dropping the future is
@@ -44,14 +72,14 @@ impl<R: Resumes> Answers<R> {
     async fn next(&mut self) -> Result<Option<(R::Answer, bool)>, Error> {
         while !self.has_ended {
             let Some(stream) = &mut self.stream else {
-                self.stream = Some(self.opener.open(&self.request, self.has_begun).await?);
+                self.stream = Some(self.opener.open(&self.call, self.has_begun).await?);
                 self.is_new = true;
                 continue;
             };
             match stream.message().await {
                 Ok(Some(answer)) => {
                     self.opener.has_answered();
-                    self.has_ended = !self.request.pass(&answer);
+                    self.has_ended = !self.call.request.pass(&answer);
                     self.has_begun = true;
                     return Ok(Some((answer, std::mem::take(&mut self.is_new))));
                 }
@@ -70,35 +98,15 @@ impl<R: Resumes> Answers<R> {
     }
 }
 
-macro_rules! opens {
-    ($($request:ident -> $answer:ident by $call:ident;)*) => {
-        $(
-            impl Opens for pb::$request {
-                type Stream = Streaming<pb::$answer>;
-
-                async fn open_at(&self, client: &Client, slot: &Slot) -> Result<Self::Stream, Error> {
-                    let request = client.request(slot, self.clone()).await?;
-                    let answers = service(client, slot).$call(request).await;
-                    let answers = answers.map_err(|status| Error::of(&status, &slot.name))?;
-                    Ok(answers.into_inner())
-                }
-            }
-        )*
-    };
-}
-
-opens! {
-    DataScanRequest -> DataScanResponse by scan;
-    DataWatchRequest -> DataWatchResponse by watch;
-}
-
-fn service(client: &Client, slot: &Slot) -> DataClient<Channel> {
-    let limit = client.options().max_answer_bytes;
-    DataClient::new(slot.channel.clone()).max_decoding_message_size(limit)
-}
-
 impl Resumes for pb::DataScanRequest {
     type Answer = pb::DataScanResponse;
+
+    async fn send(
+        mut service: DataClient<Channel>,
+        request: Request<Self>,
+    ) -> Result<Response<Streaming<Self::Answer>>, Status> {
+        service.scan(request).await
+    }
 
     fn pass(&mut self, answer: &pb::DataScanResponse) -> bool {
         self.continuation = answer.continuation.clone();
@@ -110,6 +118,13 @@ impl Resumes for pb::DataScanRequest {
 
 impl Resumes for pb::DataWatchRequest {
     type Answer = pb::DataWatchResponse;
+
+    async fn send(
+        mut service: DataClient<Channel>,
+        request: Request<Self>,
+    ) -> Result<Response<Streaming<Self::Answer>>, Status> {
+        service.watch(request).await
+    }
 
     fn pass(&mut self, answer: &pb::DataWatchResponse) -> bool {
         let position = answer.served.as_ref().map_or("", |served| &served.position);
@@ -131,12 +146,8 @@ pub struct Scan {
 }
 
 impl Scan {
-    pub(super) fn new(
-        client: &Client,
-        request: pb::DataScanRequest,
-        timeout: Option<Duration>,
-    ) -> Self {
-        let answers = Answers::new(client, request);
+    pub(super) fn new(data: &Data, request: pb::DataScanRequest) -> Self {
+        let (answers, timeout) = (Answers::new(data, request), data.timeout);
         Self { answers, items: VecDeque::new(), served: None, timeout }
     }
 
@@ -184,7 +195,7 @@ impl Scan {
     /// The place behind the last received answer, for [`pb::DataScanRequest::continuation`]. Empty if no keys follow.
     #[must_use]
     pub fn continuation(&self) -> &[u8] {
-        &self.answers.request.continuation
+        &self.answers.call.request.continuation
     }
 }
 
@@ -197,8 +208,8 @@ pub struct Changes {
 }
 
 impl Changes {
-    pub(super) fn new(client: &Client, request: pb::DataWatchRequest) -> Self {
-        Self { answers: Answers::new(client, request), parts: Vec::new() }
+    pub(super) fn new(data: &Data, request: pb::DataWatchRequest) -> Self {
+        Self { answers: Answers::new(data, request), parts: Vec::new() }
     }
 
     /// The next changes with their position, and at first where the watch begins. From time to time there are no changes, but a newer
@@ -227,7 +238,7 @@ impl Changes {
     /// The position of the last received changes, for [`crate::Data::watch_after`].
     #[must_use]
     pub fn position(&self) -> &str {
-        &self.answers.request.after
+        &self.answers.call.request.after
     }
 }
 

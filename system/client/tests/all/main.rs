@@ -4,3 +4,4 @@
 mod failover;
 mod outcomes;
 mod readme;
+mod sessions;

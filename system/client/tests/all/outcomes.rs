@@ -21,18 +21,18 @@ type Headers = Vec<(&'static str, String)>;
 
 /// How the member answers each call.
 #[derive(Clone, Default)]
-struct Reply {
+pub struct Reply {
     /// Ends the stream with this reason instead of an answer.
-    reset: Option<Reason>,
+    pub reset: Option<Reason>,
     /// The HTTP status; 0 is 200.
-    http: u16,
-    headers: Headers,
-    data: Vec<u8>,
-    trailers: Option<Headers>,
+    pub http: u16,
+    pub headers: Headers,
+    pub data: Vec<u8>,
+    pub trailers: Option<Headers>,
 }
 
 /// The frames of a reply.
-struct Frames(VecDeque<Frame<Bytes>>);
+pub struct Frames(VecDeque<Frame<Bytes>>);
 
 impl http_body::Body for Frames {
     type Data = Bytes;
@@ -51,7 +51,7 @@ impl http_body::Body for Frames {
 }
 
 impl Reply {
-    fn response(self) -> Result<http::Response<Frames>, h2::Error> {
+    pub fn response(self) -> Result<http::Response<Frames>, h2::Error> {
         if let Some(reason) = self.reset {
             return Err(reason.into());
         }
@@ -100,16 +100,16 @@ impl Reply {
 }
 
 /// A message as gRPC frames it.
-fn framed(flag: u8, message: &impl Message) -> Vec<u8> {
+pub fn framed(flag: u8, message: &impl Message) -> Vec<u8> {
     let length = u32::try_from(message.encoded_len()).expect("a short one");
     [&[flag][..], &length.to_be_bytes(), &message.encode_to_vec()].concat()
 }
 
-fn status(code: Code, message: &str) -> Headers {
+pub fn status(code: Code, message: &str) -> Headers {
     vec![("grpc-status", (code as i32).to_string()), ("grpc-message", message.to_owned())]
 }
 
-fn grpc() -> Headers {
+pub fn grpc() -> Headers {
     vec![("content-type", "application/grpc".to_owned())]
 }
 
