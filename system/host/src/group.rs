@@ -47,6 +47,8 @@ pub struct Group {
     pub feed: Arc<EventBuffer>,
     /// The newest fingerprints of the state, for comparison with other members.
     pub fingerprints: Arc<Mutex<Fingerprints>>,
+    /// The revision of the newest view.
+    pub revision: watch::Sender<i64>,
     /// The revision up to which compaction has removed old versions.
     pub swept: watch::Sender<i64>,
     /// The state is durable up to this log index.
@@ -181,6 +183,7 @@ impl OpenState {
             barrier,
             feed: Arc::new(EventBuffer::new(view.revision())),
             fingerprints: Arc::new(Mutex::new(fingerprints)),
+            revision: watch::Sender::new(view.revision()),
             swept: watch::Sender::new(view.swept()),
             synced: AtomicU64::new(0),
             generations: Mutex::new(generations),

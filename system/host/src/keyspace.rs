@@ -90,6 +90,12 @@ impl Host {
         (self.view(), confirmed.map(|at| now.saturating_duration_since(at)))
     }
 
+    /// Waits until [`Host::view`] has this revision. The member asks nobody, so the caller must limit the wait.
+    pub async fn await_revision(&self, revision: i64) {
+        let mut newest = self.group.revision.subscribe();
+        newest.wait_for(|newest| *newest >= revision).await.expect("the group has the sender");
+    }
+
     /// The state of consensus as this member knows it.
     pub fn status(&self) -> Status {
         self.group.board.get()

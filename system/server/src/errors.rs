@@ -256,7 +256,7 @@ pub fn condition_failed(key: &[u8], why: &str) -> Status {
 /// A level of consistency that this build does not know.
 pub fn unknown_level(level: i32) -> Status {
     Status::invalid_argument(format!(
-        "quorate: level {level} is not known to this member: use LEVEL_LOCAL, LEVEL_QUORUM or LEVEL_LINEARIZABLE"
+        "quorate: level {level} is not known to this member: use LEVEL_LOCAL, LEVEL_SEQUENTIAL, LEVEL_QUORUM or LEVEL_LINEARIZABLE"
     ))
 }
 

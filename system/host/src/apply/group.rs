@@ -221,7 +221,7 @@ impl GroupApplier {
         self.group.feed.push(&published.events, &published.unlisted, &view)?;
         // Tokens before the barrier opens: a client that waits for the index in its token must find the token.
         self.services.tokens.note(published.tokens);
-        let swept = view.swept();
+        let (revision, swept) = (view.revision(), view.swept());
         let watched =
             |view: &View| (view.auth().enabled(), view.auth().revision(), view.compacted());
         let wakes_watchers = watched(&self.group.view.load()) != watched(&view);
@@ -232,6 +232,9 @@ impl GroupApplier {
             self.services.catalogue.changed();
         }
         self.group.barrier.release_up_to(applied);
+        self.group
+            .revision
+            .send_if_modified(|known| std::mem::replace(known, revision) != revision);
         self.group.feed.wake();
         if wakes_watchers {
             // They check their permissions again. After a compaction, idle ones are told the newest revision.

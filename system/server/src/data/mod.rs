@@ -17,11 +17,12 @@ use crate::access::caller::Known;
 use crate::access::leader_watch;
 use crate::audit;
 use crate::data::convert::{checked_key, item, operation, result};
-use crate::data::served::{Shown, check_level, linearizable_at};
+use crate::data::served::{CallSession, Shown, check_level, linearizable_at};
 use crate::errors::{self, settled, unreadable};
 use crate::large::budget;
 use crate::service::Service;
 use prost::Message;
+use quorate_causal::Access;
 use quorate_store::touch::Span;
 use quorate_store::{Action, Answer, Caller, Delete, KeyRange, Range, Txn, TxnOp, validate};
 use quorate_wire::native::v1 as pb;
@@ -44,11 +45,12 @@ impl DataService {
     async fn read(
         &self,
         known: &Known,
+        session: &CallSession,
         request: pb::DataGetRequest,
     ) -> Result<pb::DataGetResponse, Status> {
         let key = checked_key(request.key)?;
         convert::no_quorums([request.read_replicas])?;
-        let shown = Shown::new(&self.0, request.level, request.max_staleness_ms).await?;
+        let shown = Shown::new(&self.0, session, request.level, request.max_staleness_ms).await?;
         self.0.may_read(known, &shown.view, Span::key(&key))?;
         self.0.host.stats().ranges.count();
         let range = Range { range: KeyRange::single(key), ..Range::default() };
@@ -63,14 +65,17 @@ impl DataService {
     async fn write(
         &self,
         caller: Caller,
+        session: &CallSession,
         request: pb::DataPutRequest,
     ) -> Result<pb::DataPutResponse, Status> {
         check_level(request.level)?;
         let condition = condition(&request.key, request.if_version.clone());
         let put = convert::put(request)?;
         let revision = match condition {
-            None => settled(self.0.write(caller, Action::Put(put)).await?)?.1,
-            Some(condition) => self.commit(caller, &[condition], vec![TxnOp::Put(put)]).await?.1,
+            None => self.apply(caller, session, Action::Put(put)).await?.1,
+            Some(condition) => {
+                self.commit(caller, session, &[condition], vec![TxnOp::Put(put)]).await?.1
+            }
         };
         let served = Some(linearizable_at(revision));
         Ok(pb::DataPutResponse { served, version: revision.to_string() })
@@ -79,6 +84,7 @@ impl DataService {
     async fn remove(
         &self,
         caller: Caller,
+        session: &CallSession,
         request: pb::DataDeleteRequest,
     ) -> Result<pb::DataDeleteResponse, Status> {
         check_level(request.level)?;
@@ -88,10 +94,11 @@ impl DataService {
         let range = KeyRange::single(checked_key(request.key)?);
         let delete = Delete { range, prev_kv: false };
         let (answer, revision) = match condition {
-            None => settled(self.0.write(caller, Action::Delete(delete)).await?)?,
+            None => self.apply(caller, session, Action::Delete(delete)).await?,
             Some(condition) => {
                 let operations = vec![TxnOp::Delete(delete)];
-                let (mut answers, revision) = self.commit(caller, &[condition], operations).await?;
+                let (mut answers, revision) =
+                    self.commit(caller, session, &[condition], operations).await?;
                 (answers.pop().ok_or_else(|| errors::mismatch(&answers))?, revision)
             }
         };
@@ -104,12 +111,31 @@ impl DataService {
     async fn commit(
         &self,
         caller: Caller,
+        session: &CallSession,
         conditions: &[pb::Condition],
         operations: Vec<TxnOp>,
     ) -> Result<(Vec<Answer>, i64), Status> {
         let txn = self.transaction(conditions, operations)?;
-        let (answer, revision) = settled(self.0.write(caller, Action::Txn(txn)).await?)?;
+        let (answer, revision) = self.apply(caller, session, Action::Txn(txn)).await?;
         Ok((convert::succeeded(conditions, answer)?, revision))
+    }
+
+    /// Replicates a write, and records its revision in the session. Returns the answer and the revision.
+    async fn apply(
+        &self,
+        caller: Caller,
+        session: &CallSession,
+        action: Action,
+    ) -> Result<(Answer, i64), Status> {
+        let (answer, revision) = settled(self.0.write(caller, action).await?)?;
+        // Every answer but that of a plain put tells something about the state.
+        if !matches!(answer, Answer::Put { .. }) {
+            session.observe(&self.0, Access::Read, revision);
+        }
+        if !matches!(answer, Answer::Txn { succeeded: false, .. }) {
+            session.observe(&self.0, Access::Write, revision);
+        }
+        Ok((answer, revision))
     }
 
     /// If the conditions do not hold, the transaction reads their keys, so that the refusal can say which one is to blame.
@@ -133,18 +159,21 @@ impl DataService {
         self,
         caller: Caller,
         known: Known,
+        session: CallSession,
         operation: pb::Operation,
     ) -> operation_result::Kind {
         let (result, reads) = match operation.kind {
             Some(operation::Kind::Get(request)) => {
-                (self.read(&known, request).await.map(operation_result::Kind::Get), true)
+                (self.read(&known, &session, request).await.map(operation_result::Kind::Get), true)
             }
-            Some(operation::Kind::Put(request)) => {
-                (self.write(caller, request).await.map(operation_result::Kind::Put), false)
-            }
-            Some(operation::Kind::Delete(request)) => {
-                (self.remove(caller, request).await.map(operation_result::Kind::Delete), false)
-            }
+            Some(operation::Kind::Put(request)) => (
+                self.write(caller, &session, request).await.map(operation_result::Kind::Put),
+                false,
+            ),
+            Some(operation::Kind::Delete(request)) => (
+                self.remove(caller, &session, request).await.map(operation_result::Kind::Delete),
+                false,
+            ),
             Some(operation::Kind::Update(_)) => (Err(convert::no_updates()), false),
             None => (Err(errors::empty_operation()), true),
         };
@@ -195,8 +224,8 @@ impl Data for DataService {
         request: Request<pb::DataGetRequest>,
     ) -> Result<Response<pb::DataGetResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
-        let known = Known::of(&request);
-        Ok(sized(&self.0, self.read(&known, request.into_inner()).await?))
+        let (known, session) = (Known::of(&request), CallSession::of(&request));
+        Ok(sized(&self.0, self.read(&known, &session, request.into_inner()).await?))
     }
 
     async fn put(
@@ -204,8 +233,8 @@ impl Data for DataService {
         request: Request<pb::DataPutRequest>,
     ) -> Result<Response<pb::DataPutResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
-        let caller = self.0.caller(&request)?;
-        Ok(Response::new(self.write(caller, request.into_inner()).await?))
+        let (caller, session) = (self.0.caller(&request)?, CallSession::of(&request));
+        Ok(Response::new(self.write(caller, &session, request.into_inner()).await?))
     }
 
     async fn delete(
@@ -213,8 +242,8 @@ impl Data for DataService {
         request: Request<pb::DataDeleteRequest>,
     ) -> Result<Response<pb::DataDeleteResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
-        let caller = self.0.caller(&request)?;
-        Ok(Response::new(self.remove(caller, request.into_inner()).await?))
+        let (caller, session) = (self.0.caller(&request)?, CallSession::of(&request));
+        Ok(Response::new(self.remove(caller, &session, request.into_inner()).await?))
     }
 
     async fn update(
@@ -231,8 +260,8 @@ impl Data for DataService {
         request: Request<pb::DataScanRequest>,
     ) -> Result<Response<Self::ScanStream>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
-        let known = Known::of(&request);
-        Ok(Response::new(scan::open(&self.0, known, request.into_inner()).await?))
+        let (known, session) = (Known::of(&request), CallSession::of(&request));
+        Ok(Response::new(scan::open(&self.0, known, &session, request.into_inner()).await?))
     }
 
     async fn batch(
@@ -241,7 +270,9 @@ impl Data for DataService {
     ) -> Result<Response<pb::DataBatchResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
         let (caller, known) = (self.0.caller(&request)?, Known::of(&request));
-        let run = |operation| self.clone().run(caller.clone(), known.clone(), operation);
+        let session = CallSession::of(&request);
+        let run =
+            |operation| self.clone().run(caller.clone(), known.clone(), session.clone(), operation);
         Ok(sized(&self.0, run_all(&self.0, request.into_inner(), run).await?))
     }
 
@@ -251,6 +282,7 @@ impl Data for DataService {
     ) -> Result<Response<pb::DataTransactResponse>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
         let (caller, known) = (self.0.caller(&request)?, Known::of(&request));
+        let session = CallSession::of(&request);
         let pb::DataTransactRequest {
             conditions,
             operations,
@@ -264,13 +296,14 @@ impl Data for DataService {
         let reads_only = operations.iter().all(|operation| matches!(operation, TxnOp::Range(_)));
         let (answers, served) = if reads_only {
             let txn = self.transaction(&conditions, operations)?;
-            let shown = Shown::new(&self.0, level, max_staleness_ms).await?;
+            let shown = Shown::new(&self.0, &session, level, max_staleness_ms).await?;
             self.0.may_read_txn(&known, &shown.view, &txn)?;
             let answer = shown.view.read_txn(&txn).map_err(unreadable)?;
             self.0.host.stats().answered(&answer);
             (convert::succeeded(&conditions, answer)?, shown.served())
         } else {
-            let (answers, revision) = self.commit(caller, &conditions, operations).await?;
+            let (answers, revision) =
+                self.commit(caller, &session, &conditions, operations).await?;
             (answers, linearizable_at(revision))
         };
         let version = served.position.clone();

@@ -5,13 +5,14 @@
 
 use super::Answers;
 use super::convert::{item, key_range};
-use super::served::Shown;
+use super::served::{CallSession, Shown};
 use crate::access::caller::Known;
 use crate::errors;
 use crate::large::range_stream::{self, Counts};
 use crate::large::streamed_response::after;
 use crate::service::Service;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use quorate_causal::Access;
 use quorate_store::{KeyRange, Range};
 use quorate_wire::native::v1::{DataScanRequest, DataScanResponse};
 use std::sync::Arc;
@@ -56,12 +57,13 @@ impl Continuation {
 pub async fn open(
     service: &Arc<Service>,
     known: Known,
+    session: &CallSession,
     request: DataScanRequest,
 ) -> Result<Answers<DataScanResponse>, Status> {
     let mut range = key_range(request.keys)?;
     let keyspace = service.host.group().0;
     let (shown, revision) = if request.continuation.is_empty() {
-        let shown = Shown::new(service, request.level, request.max_staleness_ms).await?;
+        let shown = Shown::new(service, session, request.level, request.max_staleness_ms).await?;
         let revision = shown.view.revision();
         (shown, revision)
     } else {
@@ -72,7 +74,9 @@ pub async fn open(
         let place = place.filter(fits);
         let place = place.ok_or_else(errors::wrong_continuation)?;
         range = KeyRange { key: after(&place.last), end: range.end };
-        (state_at(service, place.revision).await?, place.revision)
+        let shown = state_at(service, place.revision).await?;
+        session.observe(service, Access::Read, place.revision);
+        (shown, place.revision)
     };
     service.may_read(&known, &shown.view, (&range).into())?;
     service.host.stats().ranges.count();

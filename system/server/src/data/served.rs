@@ -2,11 +2,13 @@
 
 use crate::errors;
 use crate::service::Service;
-use quorate_host::View;
-use quorate_wire::native::v1::{Level, Served};
+use quorate_causal::Access;
+use quorate_host::{SharedSession, View};
+use quorate_wire::failure::of_missing_write;
+use quorate_wire::native::v1::{Level, MissingWrite, Served};
 use std::sync::Arc;
 use std::time::Duration;
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 
 /// A state to answer from.
 pub struct Shown {
@@ -33,32 +35,87 @@ pub fn linearizable_at(revision: i64) -> Served {
     Served { level, staleness_ms: Some(0), position, ..Served::default() }
 }
 
+/// True for the levels at which a member answers from its own state, without asking the leader.
+pub fn is_local(level: Level) -> bool {
+    match level {
+        Level::Local | Level::Causal | Level::Sequential => true,
+        Level::Unspecified | Level::Linearizable | Level::Quorum => false,
+    }
+}
+
+/// The session of a call in a strong keyspace. A call without a session demands nothing and records nothing.
+#[derive(Clone)]
+pub struct CallSession(Option<SharedSession>);
+
+impl CallSession {
+    /// The session that the router has found in the metadata of a call.
+    pub fn of<T>(request: &Request<T>) -> CallSession {
+        CallSession(request.extensions().get().cloned())
+    }
+
+    /// Records that the call has read or written at a revision.
+    pub fn observe(&self, service: &Service, access: Access, revision: i64) {
+        if let Some(session) = &self.0 {
+            session.observe_revision(access, service.host.group().0, revision);
+        }
+    }
+
+    /// Waits until the state of this member has every revision that the session has seen.
+    async fn await_writes(&self, service: &Service) -> Result<(), Status> {
+        let Some(session) = &self.0 else { return Ok(()) };
+        let needed = session.least_revision(service.host.group().0);
+        let revision = i64::try_from(needed).unwrap_or(i64::MAX);
+        if service.view().revision() >= revision {
+            return Ok(());
+        }
+        let waited = tokio::time::timeout(session.wait, service.host.await_revision(revision));
+        waited.await.map_err(|_| {
+            let (keyspace, applied) = (service.host.keyspace_name(), service.view().revision());
+            of_missing_write(&MissingWrite { keyspace, actor: 0, needed, applied: applied as u64 })
+        })
+    }
+}
+
 impl Shown {
-    /// Chooses the state for a request with this level and greatest staleness.
+    /// Chooses the state for a request with this level and greatest staleness, and records it in the session.
     ///
     /// # Errors
-    /// When the request needs a newer state than this member has, and the leader did not answer in time.
+    /// When the request needs a newer state than this member has, and that state did not arrive in time.
     pub async fn new(
         service: &Service,
+        session: &CallSession,
         level: i32,
         max_staleness_ms: Option<u64>,
     ) -> Result<Shown, Status> {
-        let mut bound = None;
-        if check_level(level)? == Level::Local {
-            let (view, staleness) = service.host.local_view();
-            let staleness_ms = staleness.map(in_milliseconds);
-            let is_fresh = |most| staleness_ms.is_some_and(|staleness| staleness <= most);
-            if max_staleness_ms.is_none_or(is_fresh) {
-                return Ok(Shown { view, level: Level::Local, staleness_ms });
-            }
-            bound = max_staleness_ms.map(|most| (staleness_ms, most));
-        }
-        let view = service.linearizable().await.map_err(|status| match bound {
-            Some((staleness, most)) if status.code() == Code::Unavailable => {
-                errors::too_stale(staleness, most)
-            }
-            Some(_) | None => status,
-        })?;
+        let level = check_level(level)?;
+        let shown = if is_local(level) {
+            session.await_writes(service).await?;
+            let level = if level == Level::Local { level } else { Level::Sequential };
+            Shown::local(service, level, max_staleness_ms).await?
+        } else {
+            // A linearizable state has every revision that any session can have seen.
+            Shown::linearizable(service).await?
+        };
+        session.observe(service, Access::Read, shown.view.revision());
+        Ok(shown)
+    }
+
+    /// The state of this member, unless that state can be older than `most_ms`.
+    async fn local(service: &Service, level: Level, most_ms: Option<u64>) -> Result<Shown, Status> {
+        let (view, staleness) = service.host.local_view();
+        let staleness_ms = staleness.map(in_milliseconds);
+        let is_exceeded = |most: &u64| staleness_ms.is_none_or(|staleness| staleness > *most);
+        let Some(most) = most_ms.filter(is_exceeded) else {
+            return Ok(Shown { view, level, staleness_ms });
+        };
+        Shown::linearizable(service).await.map_err(|status| match status.code() {
+            Code::Unavailable => errors::too_stale(staleness_ms, most),
+            _ => status,
+        })
+    }
+
+    async fn linearizable(service: &Service) -> Result<Shown, Status> {
+        let view = service.linearizable().await?;
         Ok(Shown { view, level: Level::Linearizable, staleness_ms: Some(0) })
     }
 

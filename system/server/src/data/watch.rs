@@ -1,7 +1,7 @@
 //! `Data/Watch`: the changes of some keys, over the watchers of etcd's API ([`Watchers`]).
 
 use super::convert::{item, key_range, revision};
-use super::served::{Shown, check_level, in_milliseconds};
+use super::served::{CallSession, Shown, check_level, in_milliseconds, is_local};
 use super::{Answers, outcome};
 use crate::access::caller::Known;
 use crate::access::leader_watch;
@@ -28,19 +28,19 @@ pub async fn open(
     mut request: Request<DataWatchRequest>,
 ) -> Result<Answers<DataWatchResponse>, Status> {
     let level = check_level(request.get_ref().level)?;
-    if level != Level::Local {
+    if !is_local(level) {
         // As clients of etcd's API ask for it ([`leader_watch`]): without a leader this member would send no changes.
         let required = MetadataValue::from_static("true");
         request.metadata_mut().insert("hasleader", required);
     }
     let led = leader_watch::while_led(service, request.metadata())?;
-    let known = Known::of(&request);
+    let (known, session) = (Known::of(&request), CallSession::of(&request));
     let DataWatchRequest { keys, after, .. } = request.into_inner();
     let range = key_range(keys)?;
     let after = if after.is_empty() { None } else { Some(revision("position", &after)?) };
-    let shown = Shown::new(service, level.into(), None).await?;
+    let shown = Shown::new(service, &session, level.into(), None).await?;
     if let Some(after) = after.filter(|after| *after > shown.view.revision())
-        && level != Level::Local
+        && !is_local(level)
     {
         return Err(errors::future_position(after, shown.view.revision()));
     }
