@@ -51,6 +51,12 @@ const STEPS: [Step; 11] = [
         command: "cargo run --release -- sim hunt --world eventual --seeds 0..2000",
     },
     Step {
+        name: "causal",
+        what: "more than ten million operations of sessions in simulated causal keyspaces",
+        environment: &[],
+        command: "cargo run --release -- sim hunt --world causal-keyspace --seeds 0..10000",
+    },
+    Step {
         name: "values",
         what: "a million merges of CRDTs, and a billion unique ids",
         environment: &[],

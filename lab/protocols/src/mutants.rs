@@ -32,6 +32,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_eventual::mutants::ALL,
         quorate_eventual::mutants::serial::ALL,
         quorate_eventual::mutants::moves::ALL,
+        quorate_eventual::mutants::causal::ALL,
     ];
     let mut all: Vec<_> = crates.into_iter().flatten().collect();
     all.sort_by_key(|mutant| mutant.id);

@@ -4,7 +4,7 @@ use crate::broadcast::BroadcastLab;
 use crate::causal::CausalLab;
 use crate::commit::{script::Script as Committing, simulation as committing};
 use crate::discovery::DiscoveryLab;
-use crate::eventual::EventualLab;
+use crate::eventual::{CausalKeyspaceLab, EventualLab};
 use crate::paxos::decree::{DecreeStory, DecreeWorkload};
 use crate::paxos::log::{LogStory, LogWorkload};
 use crate::paxos::registers::{RegisterStory, RegisterWorkload};
@@ -58,6 +58,7 @@ pub const ALL: &[Entry] = &[
     entry("quorum", "quorum", 4, 600..620),
     entry("serial", "eventual", 3, 710..715),
     entry("eventual", "eventual/moves", 6, 720..740),
+    entry("causal-keyspace", "eventual/causal", 5, 940..960),
 ];
 
 /// What is done with a protocol's workload, whose type only this module knows.
@@ -99,6 +100,7 @@ impl Entry {
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),
+            "causal-keyspace" => visitor.visit::<CausalKeyspaceLab>(),
             other => panic!("{other} is no protocol of this list"),
         }
     }
@@ -125,6 +127,7 @@ impl Entry {
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),
+            "causal-keyspace" => visitor.visit::<CausalKeyspaceLab>(),
             other => panic!("{other} is no protocol of this list"),
         }
     }

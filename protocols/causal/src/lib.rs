@@ -3,6 +3,9 @@
 //! A replica answers reads and writes from its own state, without asking another one. It works while the network is cut, and as long as one
 //! replica is left.
 //!
+//! [`Replica`] is a whole store in memory, for programs that embed one. Quorate's causal keyspaces keep their keys on disk and merge values as CRDTs: their
+//! replica is in `quorate-eventual`, and uses [`Update`], [`HoldBack`] and [`Session`] from here.
+//!
 //! # What is promised
 //!
 //! 1. *Causal order.* When a write is visible, so is everything that its replica had applied before it.
@@ -58,6 +61,7 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
+mod hold_back;
 mod log;
 mod message;
 #[doc(hidden)]
@@ -67,6 +71,7 @@ mod session;
 mod state;
 mod token;
 
+pub use hold_back::HoldBack;
 pub use message::{Action, Answer, Call, Error, Event, Message, Refusal, Request, Write};
 pub use replica::{Config, Replica};
 pub use session::{Access, Dependencies, Guarantees, Session, SessionError, SessionToken};

@@ -25,4 +25,6 @@ quorate_base::mutants! {
         "Of two concurrent writes the one wins that arrives last, which differs from replica to replica.";
     CAUSAL_641_LOG_WITH_HOLES = 641, "garbage collection", "liveness",
         "A replica that lacks writes which have left the log gets the rest of the log instead of the state.";
+    CAUSAL_642_DEPENDENCIES_ARE_NOT_CHECKED = 642, "first in, first out", "causal-order",
+        "A write is applied after the previous one of its replica, without waiting for the writes of other replicas.";
 }

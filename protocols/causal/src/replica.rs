@@ -2,19 +2,17 @@
 
 use crate::log::{Log, MOST_SENT};
 use crate::{
-    Action, Answer, Call, Error, Event, Message, Origin, Refusal, Request, State, Token, Update,
-    Version, Write,
+    Action, Answer, Call, Error, Event, HoldBack, Message, Origin, Refusal, Request, State, Token,
+    Update, Version, Write,
 };
 use bytes::Bytes;
 use quorate_base::{Input, Instant, NodeId, Out, Protocol, Ticket, mutant};
 use quorate_clock::{ClockError, Dot, HybridClock, HybridStamp, VectorClock};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// The longest pause between two fetches that bring nothing, in exchange intervals.
 const LONGEST_PAUSE: u32 = 32;
-/// The most writes that wait in memory for their past. Others are fetched again when their turn has come.
-const MOST_HELD: usize = 1024;
 
 /// The settings of a replica.
 ///
@@ -89,8 +87,8 @@ pub struct Replica {
     unsynced: VecDeque<(Ticket, Write, Option<u64>)>,
     /// Writes of this turn, which all peers get.
     made: Vec<Update>,
-    /// Writes whose past is not complete, in the order of their stamps. That order never contradicts the causal one.
-    held: BTreeMap<HybridStamp, Update>,
+    /// Writes whose past is not complete.
+    held: HoldBack,
     log: Log,
     /// Calls whose tokens name writes that are not applied yet, with their deadlines.
     waiting: Vec<(Instant, Call)>,
@@ -113,7 +111,7 @@ impl Replica {
             journaled: VectorClock::default(),
             unsynced: VecDeque::new(),
             made: Vec::new(),
-            held: BTreeMap::new(),
+            held: HoldBack::default(),
             log: Log::default(),
             waiting: Vec::new(),
             exchange_at: Some(now),
@@ -345,29 +343,14 @@ impl Replica {
         if !names_previous || stamp.node != dot.node {
             return out.event(Event::Refused { from, why: Refusal::Malformed });
         }
-        if self.held.len() < MOST_HELD || self.is_complete(&update) {
-            self.held.insert(stamp, update);
-        }
+        self.held.hold(update, &self.journaled);
     }
 
-    /// True when the past of a write is in the journal.
-    fn is_complete(&self, update: &Update) -> bool {
-        if mutant!(CAUSAL_630_HIGHEST_NUMBER) {
-            let mut others = update.past.newest().filter(|dot| dot.node != update.version.dot.node);
-            return others.all(|dot| self.journaled.contains(dot));
-        }
-        self.journaled.includes(&update.past)
-    }
-
-    /// Writes everything whose past is complete. A write has a later stamp than its past, so one walk is enough.
+    /// Writes everything whose past is complete.
     fn release(&mut self, now: Instant, out: &mut Out<Replica>) {
-        for (stamp, update) in std::mem::take(&mut self.held) {
-            if self.journaled.contains(update.version.dot) {
-                continue;
-            }
-            if !self.is_complete(&update) {
-                self.held.insert(stamp, update);
-            } else if self.follow(now, stamp.node, stamp, out) {
+        while let Some(update) = self.held.release(&self.journaled) {
+            let stamp = update.version.stamp;
+            if self.follow(now, stamp.node, stamp, out) {
                 self.write(Write::Update(update), None, out);
             }
         }

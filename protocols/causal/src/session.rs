@@ -12,7 +12,7 @@ use std::str::FromStr;
 /// The first byte of an encoded [`SessionToken`]. A [`Token`](crate::Token) begins with 1.
 const VERSION: u8 = 2;
 /// The bytes of the history id that a token carries.
-const HISTORY_BYTES: usize = 6;
+const HISTORY_BYTES: usize = 4;
 /// The text of a token that has seen nothing.
 const NEW: &str = "new";
 
@@ -75,6 +75,14 @@ impl Dependencies {
         } else {
             self.0.insert(keyspace, writes);
         }
+    }
+
+    /// Removes the entries of one keyspace that name exactly these writes.
+    pub fn forget(&mut self, keyspace: u64, writes: &VectorClock) {
+        let mut left = VectorClock::default();
+        let entries = self.get(keyspace).into_iter().flat_map(VectorClock::newest);
+        entries.filter(|dot| writes.get(dot.node) != dot.counter).for_each(|dot| left.insert(dot));
+        self.replace(keyspace, left);
     }
 
     /// Adds the writes that `other` names.
@@ -183,7 +191,7 @@ impl SessionToken {
 
     /// A token of the cluster with this history id.
     pub fn new(history: u64, dependencies: Dependencies) -> SessionToken {
-        let bytes = history.to_le_bytes();
+        let bytes = (history ^ history >> 32).to_le_bytes();
         SessionToken { history: Some(std::array::from_fn(|at| bytes[at])), dependencies }
     }
 
@@ -229,7 +237,14 @@ impl SessionToken {
     }
 }
 
-/// The version, six bytes of the history id and the [`Dependencies`], in base64 for URLs. Five replicas with 2³⁵ writes each take at most 64 characters.
+/// Finds tokens that were cut or mistyped (FNV-1a). It stops no forger.
+fn checksum(bytes: &[u8]) -> [u8; 2] {
+    let add = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
+    let hash = bytes.iter().fold(0x811c_9dc5, add);
+    ((hash ^ hash >> 16) as u16).to_le_bytes()
+}
+
+/// The version, four bytes of the history id, the [`Dependencies`] and a checksum, in base64 for URLs. Five replicas with 2³⁵ writes each take at most 64 characters.
 impl fmt::Display for SessionToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(history) = self.history else { return f.write_str(NEW) };
@@ -237,6 +252,7 @@ impl fmt::Display for SessionToken {
         bytes.push(VERSION);
         bytes.extend(history);
         self.dependencies.write_to(&mut bytes);
+        bytes.extend(checksum(&bytes));
         f.write_str(&BASE64_URL_SAFE_NO_PAD.encode(bytes))
     }
 }
@@ -254,6 +270,8 @@ impl FromStr for SessionToken {
         }
         let read = || {
             let bytes = BASE64_URL_SAFE_NO_PAD.decode(text).ok()?;
+            let (bytes, _) =
+                bytes.split_last_chunk().filter(|(bytes, sum)| checksum(bytes) == **sum)?;
             let (history, rest) = bytes.strip_prefix(&[VERSION])?.split_first_chunk()?;
             Some(SessionToken {
                 history: Some(*history),

@@ -1,9 +1,12 @@
-//! What clients ask of an eventual keyspace, at any node of the cluster.
+//! What clients ask of an eventual or a causal keyspace, at any node of the cluster.
 
 use crate::serial::{SerialAnswer, SerialOperation};
 use crate::{Answer, NodeId, Operation, Page, Value};
 use bytes::Bytes;
+use quorate_causal::{Access, Dependencies, Session};
+use quorate_clock::{Dot, VectorClock};
 use quorate_quorum::{Key, KeyState, Refusal, Usage};
+use std::time::Duration;
 
 /// A question about a key, or an operation on it. R and W may be [`MAJORITY`](quorate_ring::Owners::MAJORITY).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,14 +48,23 @@ pub enum Ask {
         /// The replica begins to compare its keys with all its peers.
         begins_sync: bool,
     },
+    /// A read, a scan or an update of a session in a causal keyspace. The answer is [`Told::InSession`], [`Told::Missing`] or a refusal.
+    InSession {
+        /// What is asked.
+        ask: Box<Ask>,
+        /// What the session depends on. The replica waits for the part in its keyspace, and stores the rest with a write.
+        demanded: Dependencies,
+        /// How long the replica waits.
+        wait: Duration,
+    },
 }
 
 impl Ask {
     /// The change that is asked for, without its rule and its id.
     pub(crate) fn operation(&self) -> Option<&Operation> {
         match self {
-            Ask::Update { operation: Operation::Ruled { operation, .. }, .. } => Some(operation),
-            Ask::Update { operation, .. } => Some(operation),
+            Ask::Update { operation, .. } => Some(operation.unruled()),
+            Ask::InSession { ask, .. } => ask.operation(),
             Ask::Serial(serial) => serial_change(serial),
             Ask::Read { .. } | Ask::Scan { .. } | Ask::Page { .. } | Ask::Status { .. } => None,
         }
@@ -66,6 +78,29 @@ impl Ask {
     /// True if a second replica may get the question while the first one is silent.
     pub fn is_repeatable(&self) -> bool {
         self.operation().is_none() || self.is_repeatable_change()
+    }
+}
+
+impl Ask {
+    /// The question of a session. Its [`Told`] goes to [`Told::observed`].
+    #[must_use]
+    pub fn in_session(self, session: &Session, wait: Duration) -> Ask {
+        let demanded = self.accesses().iter().find_map(|access| session.demands(*access));
+        Ask::InSession {
+            ask: Box::new(self),
+            demanded: demanded.cloned().unwrap_or_default(),
+            wait,
+        }
+    }
+
+    /// Whether the question reads, writes, or both. The answer to an operation usually tells what the key had.
+    pub fn accesses(&self) -> &'static [Access] {
+        match self {
+            Ask::InSession { ask, .. } => ask.accesses(),
+            Ask::Update { operation, .. } if operation.is_blind() => &[Access::Write],
+            _ if self.operation().is_some() => &[Access::Read, Access::Write],
+            _ => &[Access::Read],
+        }
     }
 }
 
@@ -129,12 +164,46 @@ pub enum Told {
     Moved,
     /// Nothing was done, because the keyspace has reached a limit.
     Full(Limit),
+    /// The answer to [`Ask::InSession`].
+    InSession {
+        /// The answer to what was asked.
+        told: Box<Told>,
+        /// What the answer shows or has written.
+        seen: Dependencies,
+        /// Demanded writes that no replica has, because they were lost with a disk. The session must forget them.
+        lost: VectorClock,
+    },
+    /// Nothing was done, because a write that the session depends on did not arrive in time.
+    Missing {
+        /// The write.
+        write: Dot,
+        /// How many writes of the same actor the replica has.
+        applied: u64,
+    },
 }
 
 impl Told {
+    /// Records in a session what an answer of this causal keyspace has seen. Returns the answer without [`Told::InSession`].
+    #[must_use]
+    pub fn observed(self, session: &mut Session, keyspace: u64, accesses: &[Access]) -> Told {
+        let Told::InSession { told, seen, lost } = self else { return self };
+        if lost.newest().next().is_some() {
+            session.dependencies_mut().forget(keyspace, &lost);
+        }
+        accesses.iter().for_each(|access| session.observe(*access, &seen));
+        *told
+    }
+
     /// True if the replica that answers has done nothing.
     pub fn is_refusal(&self) -> bool {
-        matches!(self, Told::OtherSort { .. } | Told::Refused(_) | Told::Moved | Told::Full(_))
+        matches!(
+            self,
+            Told::OtherSort { .. }
+                | Told::Refused(_)
+                | Told::Moved
+                | Told::Full(_)
+                | Told::Missing { .. }
+        )
     }
 }
 

@@ -1,13 +1,16 @@
 //! The bytes of questions between nodes, and of the answers. A change here needs a new version of the format.
 
 use crate::ask::{Ask, Limit, Question, Status, Told};
+use crate::causal::{clock, dependencies, put_clock, put_dependencies};
 use crate::serial::{answer, operation, put_answer, put_operation};
 use crate::wire::{complete, put_state, state, unknown};
 use crate::{Answer, Operation, Page};
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_clock::Dot;
 use quorate_crdt::{Binary, DecodeError, Input, write_list};
 use quorate_quorum::{Refusal, Usage};
+use std::time::Duration;
 
 /// The first bytes of these messages.
 pub(crate) const ASK: u8 = 20;
@@ -18,7 +21,12 @@ pub(crate) fn encode_question(question: &Question) -> Vec<u8> {
     let into = &mut bytes;
     question.id.write_to(into);
     question.key.write_to(into);
-    match &question.ask {
+    put_ask(&question.ask, into);
+    bytes
+}
+
+fn put_ask(ask: &Ask, into: &mut Vec<u8>) {
+    match ask {
         Ask::Read { answers } => {
             into.push(0);
             (*answers as u64).write_to(into);
@@ -48,15 +56,25 @@ pub(crate) fn encode_question(question: &Question) -> Vec<u8> {
             into.push(5);
             begins_sync.write_to(into);
         }
+        Ask::InSession { ask, demanded, wait } => {
+            into.push(6);
+            put_dependencies(demanded, into);
+            wait.write_to(into);
+            put_ask(ask, into);
+        }
     }
-    bytes
 }
 
 pub(crate) fn decode_question(bytes: &Bytes) -> Result<Question, DecodeError> {
     let from = &mut Input::shared(bytes);
     from.take(1)?;
     let (id, key) = (u64::read_from(from)?, Bytes::read_from(from)?);
-    let ask = match from.take(1)?[0] {
+    let ask = ask(from, true)?;
+    complete(from, Question { id, key, ask })
+}
+
+fn ask(from: &mut Input<'_>, may_nest: bool) -> Result<Ask, DecodeError> {
+    Ok(match from.take(1)?[0] {
         0 => Ask::Read { answers: from.number()? },
         1 => {
             let (answers, acks) = (from.number()?, from.number()?);
@@ -71,15 +89,23 @@ pub(crate) fn decode_question(bytes: &Bytes) -> Result<Question, DecodeError> {
             unless: Option::read_from(from)?,
         },
         5 => Ask::Status { begins_sync: bool::read_from(from)? },
-        other => return Err(unknown(other, 5)),
-    };
-    complete(from, Question { id, key, ask })
+        6 if may_nest => {
+            let (demanded, wait) = (dependencies(from)?, Duration::read_from(from)?);
+            Ask::InSession { ask: Box::new(ask(from, false)?), demanded, wait }
+        }
+        other => return Err(unknown(other, 6)),
+    })
 }
 
 pub(crate) fn encode_answer(id: u64, told: &Told) -> Vec<u8> {
     let mut bytes = vec![TOLD];
     let into = &mut bytes;
     id.write_to(into);
+    put_told(told, into);
+    bytes
+}
+
+fn put_told(told: &Told, into: &mut Vec<u8>) {
     match told {
         Told::State(state) => {
             into.push(0);
@@ -115,10 +141,7 @@ pub(crate) fn encode_answer(id: u64, told: &Told) -> Vec<u8> {
         }
         Told::Page(page) => {
             into.push(8);
-            write_list(page.records.iter(), into, |(key, record), into| {
-                key.write_to(into);
-                record.write_to(into);
-            });
+            write_list(page.records.iter(), into, Binary::write_to);
             page.rest.write_to(into);
         }
         Told::Status(Status { usage, is_synced, unreachable }) => {
@@ -137,15 +160,29 @@ pub(crate) fn encode_answer(id: u64, told: &Told) -> Vec<u8> {
             into.push(12);
             limit.write_to(into);
         }
+        Told::InSession { told, seen, lost } => {
+            into.push(13);
+            put_dependencies(seen, into);
+            put_clock(lost, into);
+            put_told(told, into);
+        }
+        Told::Missing { write, applied } => {
+            into.push(14);
+            (write.node.0, (write.counter, *applied)).write_to(into);
+        }
     }
-    bytes
 }
 
 pub(crate) fn decode_answer(bytes: &Bytes) -> Result<(u64, Told), DecodeError> {
     let from = &mut Input::shared(bytes);
     from.take(1)?;
     let id = u64::read_from(from)?;
-    let told = match from.take(1)?[0] {
+    let told = told(from, true)?;
+    complete(from, (id, told))
+}
+
+fn told(from: &mut Input<'_>, may_nest: bool) -> Result<Told, DecodeError> {
+    Ok(match from.take(1)?[0] {
         0 if from.remaining() == 0 => Told::State(None),
         0 => Told::State(Some(state(from)?)),
         1 => Told::Answer(Answer::decode(&Bytes::read_from(from)?)?),
@@ -167,9 +204,16 @@ pub(crate) fn decode_answer(bytes: &Bytes) -> Result<(u64, Told), DecodeError> {
         10 => Told::Moved,
         11 => Told::Full(Limit::Keys(u64::read_from(from)?)),
         12 => Told::Full(Limit::Bytes(u64::read_from(from)?)),
-        other => return Err(unknown(other, 12)),
-    };
-    complete(from, (id, told))
+        13 if may_nest => {
+            let (seen, lost) = (dependencies(from)?, clock(from)?);
+            Told::InSession { told: Box::new(told(from, false)?), seen, lost }
+        }
+        14 => {
+            let (node, (counter, applied)) = Binary::read_from(from)?;
+            Told::Missing { write: Dot { node: NodeId(node), counter }, applied }
+        }
+        other => return Err(unknown(other, 14)),
+    })
 }
 
 /// A client can cause only the first one. The others stand for a broken node, so their details are left out.

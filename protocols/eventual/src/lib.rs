@@ -4,6 +4,8 @@
 //! what it has, and sends the other replicas what changed. A [`Node`] is all that one member runs for a keyspace: it routes questions to the owners
 //! of their keys, and has a [`Replica`] if it owns keys itself.
 //!
+//! A *causal* keyspace has the same values, questions and routing. Only its replica differs: see [`causal`].
+//!
 //! # Two sorts of keys
 //!
 //! A *plain* key takes writes on both sides of a partition, and merges them. The table below says how. A *serial* key takes the same operations one after
@@ -97,12 +99,14 @@
 
 mod ask;
 mod ask_wire;
+pub mod causal;
 mod change;
 mod codec;
 mod decimal;
 mod flag;
 mod hash;
 mod integer;
+mod local;
 mod message;
 #[doc(hidden)]
 pub mod mutants;

@@ -1,6 +1,7 @@
 //! What the nodes of an eventual keyspace exchange with each other and with their hosts.
 
 use crate::ask::{Question, Told};
+use crate::causal::{CAUSAL, CausalMessage};
 use crate::serial::{self, SerialMessage};
 use crate::{Value, ask_wire, wire};
 use bytes::Bytes;
@@ -50,6 +51,8 @@ pub enum Body {
     },
     /// The sender's layout.
     Layout(Layout),
+    /// Replication in a causal keyspace.
+    Causal(CausalMessage),
 }
 
 impl Message {
@@ -58,6 +61,7 @@ impl Message {
         let body = match &self.body {
             Body::Plain(message) => wire::encode_message(message),
             Body::Serial(message) => serial::encode_message(message),
+            Body::Causal(message) => message.encode(),
             Body::Ask(question) => ask_wire::encode_question(question),
             Body::Told { id, told } => ask_wire::encode_answer(*id, told),
             Body::Layout(layout) => [vec![LAYOUT], layout.encode()].concat(),
@@ -90,6 +94,7 @@ impl Message {
                 let (id, told) = ask_wire::decode_answer(bytes)?;
                 Body::Told { id, told }
             }
+            Some(&CAUSAL) => Body::Causal(CausalMessage::decode(bytes)?),
             Some(&LAYOUT) => {
                 Body::Layout(Layout::decode(&bytes[1..]).ok_or(DecodeError::NotCanonical)?)
             }
@@ -124,7 +129,14 @@ pub enum Event {
         /// The answer.
         told: Told,
     },
-    /// The replica ignores the writes of a node whose clock is too far ahead.
+    /// A causal replica has writes of other replicas on its disk, and shows them.
+    Replicated {
+        /// The number of writes.
+        writes: u64,
+        /// The time since the first of them was made, by the clocks of both members.
+        lag: Duration,
+    },
+    /// The clock of a node is too far ahead. An eventual replica ignores its writes. A causal replica applies them, and they win over concurrent ones.
     WrongClock {
         /// That node.
         from: NodeId,

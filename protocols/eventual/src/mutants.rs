@@ -70,3 +70,41 @@ pub mod moves {
             "A tombstone is collected while a page with the old version is on its way.";
     }
 }
+
+pub use causal::*;
+
+/// Bugs of causal keyspaces, which their simulation finds.
+pub mod causal {
+    quorate_base::mutants! {
+        CAUSAL_940_PAST_OF_ONE_ACTOR = 940, "missing dependencies", "causal-order",
+            "A write names only the earlier writes of its own replica as its past.";
+        CAUSAL_941_ANSWERED_BEFORE_DISK = 941, "write order", "acknowledged-writes-survive",
+            "A write is acknowledged before it is on the local disk.";
+        CAUSAL_942_SENT_BEFORE_DISK = 942, "write order", "replicas-converge",
+            "A write is sent before it is on the disk, and another one gets its number after a crash.";
+        CAUSAL_943_OWN_CLOCK_ONLY = 943, "yugabyte/yugabyte-db#975", "causal-order",
+            "A replica with a slow clock stamps a write with an earlier time than the write that it replaces.";
+        CAUSAL_944_DEPENDENCIES_STAY_BEHIND = 944, "one token for each keyspace", "causal-order",
+            "A write does not keep what its session had seen in other keyspaces.";
+        CAUSAL_945_CONFIRMED_BEFORE_DISK = 945, "write order", "replicas-converge",
+            "A replica confirms writes that a crash can take back, and its peers remove them from their logs.";
+        CAUSAL_946_STABLE_AT_ONE_PEER = 946, "token compression", "causal-order",
+            "A write leaves tokens and logs as soon as one peer has it.";
+        CAUSAL_947_FORMER_REPLICA_ANSWERS = 947, "stale replicas after a move", "causal-order",
+            "A former replica that missed its removal answers a token which leaves out the writes of the new replicas.";
+        CAUSAL_948_OLD_VALUE_AT_DEADLINE = 948, "silent time-outs", "causal-order",
+            "A read that waited in vain returns an old value instead of an error.";
+        CAUSAL_949_LOST_WITHOUT_ASKING = 949, "outdated frontiers", "causal-order",
+            "A demanded write counts as lost because no peer has mentioned it yet.";
+        CAUSAL_950_JOINING_REPLICA_ANSWERS = 950, "reads during a rebuild", "causal-order",
+            "A joining replica answers before it has copied the state.";
+        CAUSAL_951_NO_HAND_OVER = 951, "drained members", "acknowledged-writes-survive",
+            "A move ends before the next owners have the last writes of a leaving replica.";
+        CAUSAL_952_RETURNS_WITH_OLD_STATE = 952, "resurrected keys", "replicas-converge",
+            "A former replica that joins again keeps its old state, although the logs have moved on.";
+        CAUSAL_953_TOMBSTONE_GOES_EARLY = 953, "resurrected keys", "replicas-converge",
+            "A tombstone is collected while a concurrent write is on its way.";
+        CAUSAL_954_PAGES_OF_TWO_VIEWS = 954, "fuzzy snapshots", "replicas-converge",
+            "A joining replica goes on with its copy after the owner has restarted, and gets a newer frontier than its keys.";
+    }
+}

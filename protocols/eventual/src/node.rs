@@ -1,9 +1,12 @@
-//! One member's part in an eventual keyspace: it routes the questions of its clients, and may have a replica.
+//! One member's part in an eventual or a causal keyspace: it routes the questions of its clients, and may have a replica.
 
 use crate::ask::{Question, Told};
+use crate::causal::{CausalReplica, Progress};
+use crate::local::Local;
 use crate::message::{Body, Event, Message, Request};
 use crate::replica::{Replica, Start};
 use crate::router::{Action, Router};
+use crate::storage::Store;
 use bytes::Bytes;
 use quorate_base::{Input, Instant, NodeId, Out, Protocol, mutant};
 use quorate_engine::{Engine, EngineError};
@@ -20,7 +23,7 @@ const LAYOUT_PAUSE: Duration = Duration::from_millis(50);
 /// The most messages that wait until the replica of a new owner is open.
 const EARLY_MESSAGES: usize = 1_024;
 
-/// A node of an eventual keyspace. The [crate's documentation](crate#moves) explains layouts and epochs.
+/// A node of a leaderless keyspace. The [crate's documentation](crate#moves) explains layouts and epochs.
 ///
 /// The host appends the writes to a journal, and gives the entries that the engine has not synced to the next [`Start`].
 pub struct Node<E: Engine> {
@@ -28,7 +31,9 @@ pub struct Node<E: Engine> {
     layout: Layout,
     limits: Usage,
     router: Router,
-    replica: Option<Replica<E>>,
+    replica: Option<Local<E>>,
+    /// The id of the keyspace if it is causal.
+    causal: Option<u64>,
     /// The replica has yet to hear of the layout and the suspects.
     is_starting: bool,
     /// Messages for a replica that is not open yet.
@@ -55,6 +60,7 @@ impl<E: Engine> Node<E> {
             limits: Usage::default(),
             router: Router::new(run, origin),
             replica: None,
+            causal: None,
             is_starting: false,
             early: Vec::new(),
             serving: BTreeMap::new(),
@@ -63,12 +69,19 @@ impl<E: Engine> Node<E> {
         }
     }
 
-    /// This node without its replica. Routed questions go on. The host first waits until the replica [is idle](Replica::is_idle).
+    /// This node as one of the causal keyspace with this id. It must not have a replica yet.
+    #[must_use]
+    pub fn of_causal_keyspace(self, keyspace: u64) -> Node<E> {
+        Node { causal: Some(keyspace), ..self }
+    }
+
+    /// This node without its replica. Routed questions go on. The host first waits until the replica [is idle](Node::is_idle).
     pub fn without_replica(&self) -> Node<E> {
         let (limits, router) = (self.limits, self.router.clone());
         Node {
             limits,
             router,
+            causal: self.causal,
             ..Node::new(self.id, NodeId(0), Duration::ZERO, self.layout.clone())
         }
     }
@@ -78,7 +91,10 @@ impl<E: Engine> Node<E> {
     /// # Errors
     /// The engine or the journal cannot be read.
     pub fn with_replica(&self, start: Start<E>, now: Instant) -> Result<Node<E>, EngineError> {
-        let replica = Replica::start(start, &self.layout, now)?;
+        let replica = match self.causal {
+            None => Local::Eventual(Box::new(Replica::start(start, &self.layout, now)?)),
+            Some(id) => Local::Causal(Box::new(CausalReplica::start(start, id, &self.layout)?)),
+        };
         let (layout, early) = (replica.layout().clone(), self.early.clone());
         Ok(Node {
             replica: Some(replica),
@@ -94,9 +110,34 @@ impl<E: Engine> Node<E> {
         &self.layout
     }
 
-    /// The replica.
+    /// The replica of an eventual keyspace.
     pub fn replica(&self) -> Option<&Replica<E>> {
-        self.replica.as_ref()
+        if let Some(Local::Eventual(replica)) = &self.replica { Some(replica) } else { None }
+    }
+
+    /// What the view of a causal replica shows; `None` unless the replica answers reads.
+    pub fn progress(&self) -> Option<&Progress> {
+        if let Some(Local::Causal(replica)) = &self.replica { replica.progress() } else { None }
+    }
+
+    /// Where the replica keeps its keys; `None` if the node has no replica.
+    pub fn store(&self) -> Option<&Store<E>> {
+        self.replica.as_ref().map(Local::store)
+    }
+
+    /// The size of the replica.
+    pub fn usage(&self) -> Usage {
+        self.replica.as_ref().map(Local::usage).unwrap_or_default()
+    }
+
+    /// The epoch of the layout, once the replica has done its part in that phase of a move. The host reports it to the catalogue.
+    pub fn finished(&self) -> Option<u64> {
+        self.replica.as_ref().and_then(Local::finished)
+    }
+
+    /// True if the replica has answered all its questions, and all its writes are durable.
+    pub fn is_idle(&self) -> bool {
+        self.replica.as_ref().is_none_or(Local::is_idle)
     }
 
     fn send(&self, to: NodeId, body: Body, out: &mut Out<Self>) {
@@ -119,7 +160,11 @@ impl<E: Engine> Node<E> {
             Request::Ask(question) => {
                 let owners = self.layout.owners_of(&question.key);
                 match &mut self.replica {
-                    Some(replica) if !owners.is_moving() && owners.next.contains(&self.id) => {
+                    Some(replica)
+                        if !owners.is_moving()
+                            && owners.next.contains(&self.id)
+                            && replica.takes_writes() =>
+                    {
                         replica.ask(question, self.limits, now, out);
                     }
                     _ => self.router.add(question, None, self.layout.epoch, now),
@@ -154,7 +199,7 @@ impl<E: Engine> Node<E> {
         }
         match (body, &mut self.replica) {
             (Body::Layout(_), _) => {}
-            (Body::Told { id, told: Told::Page(page) }, Some(replica))
+            (Body::Told { id, told: Told::Page(page) }, Some(Local::Eventual(replica)))
                 if replica.awaits_page(id) =>
             {
                 replica.merge_page(id, page, now, out);
@@ -162,15 +207,19 @@ impl<E: Engine> Node<E> {
             (Body::Told { id, told }, _) => self.answer(self.id, id, told, now, out),
             (Body::Ask(question), _) if is_current => self.serve(from, question, now, out),
             (Body::Ask(question), _) => self.answer(from, question.id, Told::Moved, now, out),
-            (Body::Plain(_) | Body::Serial(_), _)
+            (Body::Plain(_) | Body::Serial(_) | Body::Causal(_), _)
                 if !is_current && !mutant!(EVENTUAL_724_OTHER_EPOCHS_ARE_SERVED) => {}
-            (Body::Plain(message), Some(replica)) => {
+            (Body::Plain(message), Some(Local::Eventual(replica))) => {
                 replica.step_plain(Input::Received { from, message }, now, out);
             }
-            (Body::Serial(message), Some(replica)) => {
+            (Body::Serial(message), Some(Local::Eventual(replica))) => {
                 replica.step_serial(Input::Received { from, message }, now, out);
             }
-            (body @ (Body::Plain(_) | Body::Serial(_)), None) => {
+            (Body::Causal(message), Some(Local::Causal(replica))) => {
+                replica.receive(from, message, now, out);
+            }
+            (Body::Plain(_) | Body::Serial(_) | Body::Causal(_), Some(_)) => {}
+            (body @ (Body::Plain(_) | Body::Serial(_) | Body::Causal(_)), None) => {
                 if self.early.len() < EARLY_MESSAGES {
                     self.early.push((from, Message { epoch, body }));
                 }
@@ -199,7 +248,7 @@ impl<E: Engine> Node<E> {
 
     /// Sends the questions that are due, and the answers of the replica.
     fn flush(&mut self, now: Instant, out: &mut Out<Self>) {
-        let local = self.replica.as_ref().map(|_| self.id);
+        let local = self.replica.as_ref().filter(|it| it.takes_writes()).map(|_| self.id);
         while let Some(action) = self.router.next(&self.layout, local, now) {
             match action {
                 Action::Send(to, question) if to == self.id => self.serve(to, question, now, out),
@@ -207,7 +256,7 @@ impl<E: Engine> Node<E> {
                 Action::Answer(id, told) => out.event(Event::Told { id, told }),
             }
         }
-        while let Some((id, told)) = self.replica.as_mut().and_then(Replica::next_answer) {
+        while let Some((id, told)) = self.replica.as_mut().and_then(Local::next_answer) {
             match self.serving.remove(&id) {
                 Some((to, id)) => self.answer(to, id, told, now, out),
                 None => out.event(Event::Told { id, told }),
@@ -243,7 +292,7 @@ impl<E: Engine> Protocol for Node<E> {
     }
 
     fn next_timeout(&self) -> Option<Instant> {
-        let replica = self.replica.as_ref().and_then(Replica::wakes);
+        let replica = self.replica.as_ref().and_then(Local::wakes);
         [self.is_starting.then_some(Instant(0)), replica, self.router.wakes()]
             .into_iter()
             .flatten()

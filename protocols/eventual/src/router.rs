@@ -48,6 +48,8 @@ pub(crate) struct Router {
     routed: BTreeMap<u64, Routed>,
     wakes: BTreeSet<(Instant, u64)>,
     last_id: u64,
+    /// Chooses the owner that this node prefers in a causal keyspace.
+    preferred: u8,
     /// The time of day at `Instant(0)`.
     origin: Duration,
     /// The ids of serial operations that have ended. A register remembers each caller, so new operations use these callers again.
@@ -61,7 +63,7 @@ pub(crate) struct Router {
 impl Router {
     /// The ids begin at a random number, so that an answer to an earlier run of the node matches no question.
     pub fn new(run: NodeId, origin: Duration) -> Router {
-        Router { last_id: run.0 >> 2, origin, ..Router::default() }
+        Router { last_id: run.0 >> 2, preferred: run.0 as u8, origin, ..Router::default() }
     }
 
     /// Adds a question, which is due at once. A serial change gets an id, so that it can go on to the next replica. Builds that know no layouts know no such ids.
@@ -78,7 +80,9 @@ impl Router {
                 *operation.insert(OperationId { sequence: time.max(last.sequence + 1), ..last });
             question.ask = Ask::Serial(SerialOperation::Once { id, operation: Box::new(change) });
         }
-        let (wakes, ends) = (now, now + PATIENCE);
+        let wait =
+            if let Ask::InSession { wait, .. } = question.ask { wait } else { Duration::ZERO };
+        let (wakes, ends) = (now, now + PATIENCE + wait);
         self.add_under_new_id(Routed {
             question,
             only,
@@ -140,7 +144,7 @@ impl Router {
             let may_send = routed.asked.is_none()
                 || routed.question.ask.is_repeatable()
                 || mutant!(EVENTUAL_723_FORWARDED_UPDATE_IS_REPEATED);
-            let choose = || self.choose(&routed.question.key, layout, local, now);
+            let choose = || self.choose(&routed.question, layout, local, now);
             let to = routed.only.or_else(choose).filter(|_| may_send);
             routed.asked = to.or(routed.asked);
             routed.wakes = routed.ends.min(now + SILENCE * (1 << routed.silences.min(8)));
@@ -154,20 +158,26 @@ impl Router {
         None
     }
 
-    /// The local replica, or else one that is neither suspected nor silent. Each partition prefers another owner, which spreads the work.
+    /// The local replica, or else one that is neither suspected nor silent. Each partition prefers another owner, which spreads the work. In a causal keyspace
+    /// each node prefers one owner, so that its sessions seldom wait.
     fn choose(
         &self,
-        key: &[u8],
+        question: &Question,
         layout: &Layout,
         local: Option<NodeId>,
         now: Instant,
     ) -> Option<NodeId> {
-        let serving = layout.owners_of(key).serving();
-        let count = serving.clone().count();
-        let first = usize::from(partition(key)) % count.max(1);
-        serving.cycle().skip(first).take(count).min_by_key(|node| {
-            let silent_until = self.silent.get(node).filter(|until| **until > now);
-            (Some(*node) != local, self.suspects.contains(node), silent_until)
-        })
+        let (owners, is_causal) =
+            (layout.owners_of(&question.key), matches!(question.ask, Ask::InSession { .. }));
+        let count = owners.serving().count();
+        let first = if is_causal { self.preferred } else { partition(&question.key) };
+        owners.serving().cycle().skip(usize::from(first) % count.max(1)).take(count).min_by_key(
+            |node| {
+                let silent_until = self.silent.get(node).filter(|until| **until > now);
+                // A causal replica stops taking writes before it leaves.
+                let leaves = is_causal && !owners.next.contains(node);
+                (Some(*node) != local, self.suspects.contains(node), silent_until, leaves)
+            },
+        )
     }
 }

@@ -218,6 +218,25 @@ impl Operation {
         Operation::Ruled { rule, seen: Some(Box::new(seen)), operation: Box::new(self) }
     }
 
+    /// This operation without its rule.
+    pub(crate) fn unruled(&self) -> &Operation {
+        if let Operation::Ruled { operation, .. } = self { operation } else { self }
+    }
+
+    /// True if neither the new value nor the answer depends on what the key had.
+    pub(crate) fn is_blind(&self) -> bool {
+        use crate::{Expiry, OnlyIf};
+        matches!(
+            self,
+            Operation::Put {
+                only_if: OnlyIf::Always,
+                returns_old: false,
+                expiry: Expiry::Never | Expiry::At(_),
+                ..
+            }
+        )
+    }
+
     /// True for [`Operation::Delete`], with or without a rule.
     pub fn is_deletion(&self) -> bool {
         matches!(self, Operation::Delete)

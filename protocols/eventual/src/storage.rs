@@ -1,7 +1,7 @@
 //! Keeps the plain and the serial keys of a replica in one storage engine.
 
 use crate::serial::{SerialChange, read_acceptor, read_ballot};
-use crate::wire::decode_state;
+use crate::wire::{decode_state, put_bytes};
 use crate::{Bytes, HybridStamp, Value};
 use quorate_base::NodeId;
 use quorate_crdt::{Binary, DecodeError, Input};
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 // The first byte of each key in the engine.
-const STATE: u8 = 1;
+pub(crate) const STATE: u8 = 1;
 const HINT: u8 = 2;
 const FLOOR: u8 = 3;
 /// What was accepted last for a serial key.
@@ -24,11 +24,19 @@ const REGISTER: u8 = 4;
 const PROMISE: u8 = 5;
 const BALLOT_FLOOR: u8 = 6;
 const LAYOUT: u8 = 7;
+// Only causal replicas have the next kinds: see `causal/records.rs`.
+pub(crate) const ELSEWHERE: u8 = 8;
+pub(crate) const LOG: u8 = 9;
+pub(crate) const SUMMARY: u8 = 10;
+pub(crate) const PRUNED: u8 = 11;
+pub(crate) const IDENTITY: u8 = 12;
 
 /// The first byte of a journal entry with the state of a serial key.
 pub(crate) const ACCEPTED_ENTRY: u8 = 7;
 /// The first byte of a journal entry with a layout.
 const LAYOUT_ENTRY: u8 = 10;
+/// The first byte of a journal entry with several records of the engine: see [`put_record`].
+pub(crate) const RECORDS_ENTRY: u8 = 11;
 
 /// Reads the state of a plain key in a published view.
 ///
@@ -129,7 +137,7 @@ fn within<'a>(
     pairs.map(|pair| pair.map(|(key, value)| (key.slice(1..), value)))
 }
 
-fn prefixed(kind: u8, key: &[u8]) -> Vec<u8> {
+pub(crate) fn prefixed(kind: u8, key: &[u8]) -> Vec<u8> {
     [&[kind], key].concat()
 }
 
@@ -137,13 +145,20 @@ fn hint(owner: u64, key: &[u8]) -> Vec<u8> {
     [&[HINT], &owner.to_be_bytes()[..], key].concat()
 }
 
-fn readable<T>(read: Result<T, DecodeError>) -> Result<T, EngineError> {
-    read.map_err(|error| EngineError(format!("a key of an eventual keyspace: {error}")))
+pub(crate) fn readable<T>(read: Result<T, DecodeError>) -> Result<T, EngineError> {
+    read.map_err(|error| EngineError(format!("a record of a leaderless keyspace: {error}")))
 }
 
 /// The journal entry that stores a layout.
 pub(crate) fn layout_entry(layout: &Layout) -> Vec<u8> {
     prefixed(LAYOUT_ENTRY, &layout.encode())
+}
+
+/// Appends a record to a [`RECORDS_ENTRY`]. A record without a value is deleted.
+pub(crate) fn put_record(key: &[u8], value: Option<&[u8]>, entry: &mut Vec<u8>) {
+    put_bytes(key, entry);
+    value.is_some().write_to(entry);
+    value.into_iter().for_each(|value| put_bytes(value, entry));
 }
 
 /// Applies an entry of the journal to an engine.
@@ -180,8 +195,17 @@ pub(crate) fn apply(engine: &mut impl Engine, entry: &Bytes) -> Result<(), Decod
             engine.delete(&prefixed(PROMISE, &key));
         }
         LAYOUT_ENTRY => engine.put(&[LAYOUT], from.take(from.remaining())?),
+        RECORDS_ENTRY => {
+            while from.remaining() > 0 {
+                let key = Bytes::read_from(from)?;
+                match bool::read_from(from)? {
+                    true => engine.put(&key, &Bytes::read_from(from)?),
+                    false => engine.delete(&key),
+                }
+            }
+        }
         other => {
-            let (found, expected) = (vec![other], (1..=LAYOUT_ENTRY).collect());
+            let (found, expected) = (vec![other], (1..=RECORDS_ENTRY).collect());
             return Err(DecodeError::OtherType { found, expected });
         }
     }

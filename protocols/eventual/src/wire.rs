@@ -51,7 +51,7 @@ pub fn decode_state(bytes: &Bytes) -> Result<KeyState<Value>, DecodeError> {
     complete(&from, state)
 }
 
-fn put_bytes(bytes: &[u8], into: &mut Vec<u8>) {
+pub(crate) fn put_bytes(bytes: &[u8], into: &mut Vec<u8>) {
     write_number(bytes.len() as u128, into);
     into.extend_from_slice(bytes);
 }

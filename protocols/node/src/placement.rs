@@ -17,7 +17,9 @@
 
 use quorate_base::NodeId;
 use quorate_ring::{Assignment, Layout, Member, PARTITIONS, Position, Ring};
-use quorate_store::{FormerMember, Keyspace, KeyspaceChange, Keyspaces, MemberPlace, Stage};
+use quorate_store::{
+    FormerMember, Keyspace, KeyspaceChange, KeyspaceKind, Keyspaces, MemberPlace, Stage,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most keyspaces that are copied at the same time.
@@ -139,7 +141,8 @@ impl Placement {
         let smaller = (usable.len() < self.members.len()).then(|| Placement::new(usable));
         let placement = smaller.as_ref().unwrap_or(self);
         let mut next = placement.assignment(&keyspace.name, replicas(keyspace));
-        if next.copies() < replicas(keyspace) {
+        // Each replica of a causal keyspace has all keys.
+        if next.copies() < replicas(keyspace) || keyspace.kind == KeyspaceKind::Causal {
             next = Assignment::everywhere(placement.wanted(keyspace).into_iter().map(NodeId));
         }
         // Epoch 0 is for clusters with builds that know no layouts. A keyspace leaves it even if nothing moves.
@@ -225,7 +228,10 @@ impl Placement {
             } else {
                 ""
             };
-            return format!("{share} of {PARTITIONS} partitions{zone}{state}");
+            return match keyspace.kind {
+                KeyspaceKind::Causal => format!("all keys{zone}{state}"),
+                _ => format!("{share} of {PARTITIONS} partitions{zone}{state}"),
+            };
         }
         let owners = self.owners(&keyspace.name, replicas(keyspace));
         if let Some(rank) = owners.iter().position(|id| *id == member) {

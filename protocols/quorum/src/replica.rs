@@ -26,7 +26,8 @@ pub struct Usage {
 }
 
 impl Usage {
-    fn of<V: Update>(key: &Key, state: Option<&KeyState<V>>) -> Usage {
+    /// What one key counts. A key without a value counts nothing.
+    pub fn of<V: Update>(key: &Key, state: Option<&KeyState<V>>) -> Usage {
         let usage =
             |state: &KeyState<V>| Usage { keys: 1, bytes: (key.len() + state.size()) as u64 };
         let has_value = |state: &&KeyState<V>| {
@@ -40,7 +41,8 @@ impl Usage {
         Usage { keys: self.keys + other.keys, bytes: self.bytes + other.bytes }
     }
 
-    fn minus(self, other: Usage) -> Usage {
+    /// This amount without the other one.
+    pub fn minus(self, other: Usage) -> Usage {
         Usage {
             keys: self.keys.saturating_sub(other.keys),
             bytes: self.bytes.saturating_sub(other.bytes),

@@ -270,7 +270,7 @@ impl<V> KeyState<V> {
     }
 
     /// The deletion of this state alone: whatever is newer than it stays. All replicas with this state find the same one.
-    pub(crate) fn deletion(&self) -> KeyState<V> {
+    pub fn deletion(&self) -> KeyState<V> {
         let newest = self.newest();
         KeyState::written(HybridStamp { logical: newest.logical.saturating_add(1), ..newest }, None)
     }

@@ -2,8 +2,7 @@
 
 use thiserror::Error;
 
-/// A failed request. After the first four errors a write was certainly not applied. After any other
-/// error the outcome of the write is unknown. A failed read changed nothing.
+/// A failed request. The outcome of a write is unknown, unless the variant says that it was not applied. A failed read changed nothing.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum Failure {
     /// Too many requests are waiting; certainly not applied.
@@ -64,6 +63,18 @@ pub enum Failure {
     /// No owner of a key in an eventual keyspace took the request; certainly not applied.
     #[error("the key is moving to other members, and nothing was done: try again")]
     NotServed,
+    /// A causal replica has waited in vain for a write that the session depends on; certainly not applied.
+    #[error(
+        "the session depends on write {needed} of actor {actor}, and the replica has {applied} writes of that actor: nothing was applied; ask another member, try again later, or begin a new session"
+    )]
+    MissingWrite {
+        /// The actor id of the replica that took the write; 0 stands for the changes of the layout.
+        actor: u64,
+        /// The number of the write.
+        needed: u64,
+        /// The number of writes of that actor that the replica has.
+        applied: u64,
+    },
     /// A leader is known, but there was no response in time.
     #[error("no answer in time")]
     Timeout,

@@ -79,6 +79,7 @@ pub use options::{HostOptions, MemberInfo, cluster_id, member_id};
 pub use peers::PeerTls;
 pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
+pub use replicas::Replication;
 pub use session::SharedSession;
 pub use start::start;
 pub use status::Status;

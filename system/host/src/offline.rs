@@ -207,11 +207,11 @@ pub fn restore_keyspaces(
                 groups.insert(keyspace.id, (view.applied(), membership));
                 Some((view.revision(), view.keys()))
             }
-            KeyspaceKind::Eventual if is_mine => {
+            KeyspaceKind::Eventual | KeyspaceKind::Causal if is_mine => {
                 journals.push(eventual::journal(keyspace.id));
                 Some((0, eventual::fill(&directory, keyspace.id, file, &mut writing)?))
             }
-            KeyspaceKind::Strong | KeyspaceKind::Eventual => None,
+            KeyspaceKind::Strong | KeyspaceKind::Eventual | KeyspaceKind::Causal => None,
         };
         let members = new.members.iter().filter(|member| keyspace.members.contains(&member.id.0));
         let members = members.map(|member| member.name.clone()).collect();

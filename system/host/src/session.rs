@@ -12,11 +12,30 @@ pub struct SharedSession {
     pub wait: Duration,
 }
 
+impl crate::Host {
+    /// Removes from a session what no replica can lack any more: stable writes of causal keyspaces, and deleted keyspaces.
+    pub fn shorten(&self, session: &SharedSession) {
+        let (catalogue, mut session) = (self.catalogue(), session.lock());
+        let dependencies = session.dependencies_mut();
+        let is_deleted = |id: &u64| catalogue.keyspaces().is_deleted(*id);
+        for deleted in dependencies.keyspaces().filter(is_deleted).collect::<Vec<_>>() {
+            dependencies.replace(deleted, Default::default());
+        }
+        self.member.services.replicas.shorten(dependencies);
+    }
+}
+
 impl SharedSession {
     /// How long a request waits unless its client chooses.
     pub const DEFAULT_WAIT: Duration = Duration::from_secs(2);
     /// The longest wait that a client may choose.
     pub const MAX_WAIT: Duration = Duration::from_secs(60);
+
+    /// A session that has seen nothing, with all guarantees.
+    pub fn new(history: u64) -> SharedSession {
+        let session = SharedSession::resume(history, &SessionToken::default(), Guarantees::ALL);
+        session.expect("a new token belongs to no other cluster")
+    }
 
     /// Continues the session of a token in the cluster with this [history id](crate::Host::history_id).
     ///

@@ -56,6 +56,8 @@ pub enum Command {
     Time,
     /// `NEXTID`, which Redis does not have: answers a unique id, or an array of so many.
     NextId(Option<u64>),
+    /// `SESSION`, which Redis does not have: takes and answers a session token. These are its arguments.
+    Session(Vec<Bytes>),
     /// `DBSIZE`: answers the number of keys.
     DbSize,
     /// `WAIT`: waits until replicas have the connection's writes, and answers how many have them.

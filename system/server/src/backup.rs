@@ -6,7 +6,7 @@ use bytes::Bytes;
 use quorate_host::backup::EventualWriter;
 use quorate_host::eventual::Eventual;
 use quorate_host::{Failure, GroupId};
-use quorate_store::{KeyspaceKind, PARTITION_LEVEL};
+use quorate_store::PARTITION_LEVEL;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::backup_server::Backup;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ impl Backup for BackupService {
         }
         let catalogue = self.0.linearizable().await?;
         let keyspace = catalogue.keyspaces().get(id);
-        let Some(keyspace) = keyspace.filter(|it| it.kind == KeyspaceKind::Eventual) else {
+        let Some(keyspace) = keyspace.filter(|it| it.kind.is_leaderless()) else {
             return Err(Status::not_found(format!(
                 "quorate: no eventual keyspace has the id {id}: `quorate keyspace list` shows those that exist"
             )));

@@ -313,9 +313,9 @@ pub fn unknown_keyspace(name: &str) -> Status {
 }
 
 /// The error for calls whose API does not reach eventual keyspaces.
-pub fn eventual_keyspace(name: &str) -> Status {
+pub fn eventual_keyspace(name: &str, kind: &str) -> Status {
     Status::failed_precondition(format!(
-        "quorate: this call needs a strong keyspace, and keyspace {name:?} is eventual: {EVENTUAL_KEYSPACE}"
+        "quorate: this call needs a strong keyspace, and keyspace {name:?} is {kind}: {EVENTUAL_KEYSPACE}"
     ))
 }
 
@@ -471,7 +471,7 @@ pub fn failed(failure: &Failure) -> Status {
             not_capable()
         }
         Failure::Full { .. } => Status::resource_exhausted(format!("quorate: {failure}")),
-        Failure::NotServed => {
+        Failure::NotServed | Failure::MissingWrite { .. } => {
             let status = Status::unavailable(format!("quorate: {failure}"));
             quorate_wire::failure::attach(&status, &quorate_wire::failure::of_code(&status, true))
         }

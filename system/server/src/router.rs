@@ -4,6 +4,7 @@ use crate::access::caller;
 use crate::keyspace::{Destination, Keyspaces, Target};
 use crate::services::Services;
 use crate::{errors, session};
+use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::{SESSION_METADATA, failure};
 use std::convert::Infallible;
 use tonic::Status;
@@ -32,7 +33,8 @@ impl Router {
             Err(refusal) => return not_applied(&refusal),
         };
         // The member that serves a forwarded call also continues its session.
-        let has_session = request.headers().contains_key(SESSION_METADATA)
+        let is_causal = matches!(&target, Target::Eventual(data, _) if data.is_causal());
+        let has_session = (is_causal || request.headers().contains_key(SESSION_METADATA))
             && request.uri().path().starts_with("/quorate.v1.Data/")
             && !matches!(target, Target::There(_));
         if !has_session {
@@ -44,7 +46,7 @@ impl Router {
         };
         request.extensions_mut().insert(session.clone());
         let mut response = self.serve(target, request).await;
-        session::attach(&session, &mut response);
+        session::attach(service, &session, &mut response);
         response
     }
 
@@ -59,7 +61,9 @@ impl Router {
                     _ = closed.wait_for(|closed| *closed) => errors::keyspace_closed(host).into_http(),
                 }
             }
-            Target::Eventual(mut data) => {
+            Target::Eventual(data, max_message_bytes) => {
+                let data = data.serving(request.extensions().get());
+                let mut data = DataServer::new(data).max_decoding_message_size(max_message_bytes);
                 let answered = data.call(request).await;
                 answered.unwrap_or_else(|never: Infallible| match never {})
             }

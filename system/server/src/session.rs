@@ -6,7 +6,6 @@ use http::{HeaderMap, HeaderValue, Response};
 use quorate_causal::{SessionError, SessionToken};
 use quorate_host::SharedSession;
 use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA};
-use std::borrow::Cow;
 use std::time::Duration;
 use tonic::Status;
 
@@ -28,19 +27,24 @@ pub fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, 
     let history = service.host.history_id();
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
     if let Some(wait) = text(SESSION_WAIT_METADATA) {
-        session.wait = checked_wait(wait)?;
+        let wait = checked_wait(SESSION_WAIT_METADATA, &wait);
+        session.wait = wait.map_err(|why| Status::invalid_argument(format!("quorate: {why}")))?;
     }
     Ok(session)
 }
 
-fn checked_wait(milliseconds: Cow<'_, str>) -> Result<Duration, Status> {
+/// Reads the milliseconds that the option `name` gives a request to wait.
+///
+/// # Errors
+/// A sentence that names the value and the limit.
+pub fn checked_wait(name: &str, milliseconds: &str) -> Result<Duration, String> {
     let wait = milliseconds.parse().ok().map(Duration::from_millis);
     wait.filter(|wait| *wait <= SharedSession::MAX_WAIT).ok_or_else(|| {
-        Status::invalid_argument(format!(
-            "quorate: {SESSION_WAIT_METADATA} is {}, and must be a number from 0 to {}",
+        format!(
+            "{name} is {}, and must be a number from 0 to {}",
             short(milliseconds.as_bytes()),
             SharedSession::MAX_WAIT.as_millis()
-        ))
+        )
     })
 }
 
@@ -52,9 +56,15 @@ fn refused(error: SessionError) -> Status {
     }
 }
 
+/// The token of a session for its client.
+pub fn token(service: &Service, session: &SharedSession) -> String {
+    service.host.shorten(session);
+    session.lock().token().to_string()
+}
+
 /// Puts the token of a session into the metadata of a response.
-pub fn attach<B>(session: &SharedSession, response: &mut Response<B>) {
-    let token = session.lock().token().to_string();
+pub fn attach<B>(service: &Service, session: &SharedSession, response: &mut Response<B>) {
+    let token = token(service, session);
     let token = HeaderValue::try_from(token).expect("a token is base64");
     response.headers_mut().insert(SESSION_METADATA, token);
 }

@@ -8,6 +8,7 @@ impl From<KeyspaceKind> for pb::KeyspaceKind {
         match kind {
             KeyspaceKind::Strong => pb::KeyspaceKind::Strong,
             KeyspaceKind::Eventual => pb::KeyspaceKind::Eventual,
+            KeyspaceKind::Causal => pb::KeyspaceKind::Causal,
         }
     }
 }
@@ -17,6 +18,7 @@ impl From<pb::KeyspaceKind> for KeyspaceKind {
         match kind {
             pb::KeyspaceKind::Unspecified | pb::KeyspaceKind::Strong => KeyspaceKind::Strong,
             pb::KeyspaceKind::Eventual => KeyspaceKind::Eventual,
+            pb::KeyspaceKind::Causal => KeyspaceKind::Causal,
         }
     }
 }

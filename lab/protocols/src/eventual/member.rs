@@ -3,7 +3,7 @@
 use super::{ORIGIN, replica};
 use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId, Out, Protocol, Ticket};
-use quorate_eventual::{Body, Event, Message, Node, Replica, Request};
+use quorate_eventual::{Body, Event, Message, Node, Request};
 use quorate_node::GroupId;
 use quorate_node::catalogue::{Follower, RunningGroup, Step};
 use quorate_store::{KeyspaceChange, Keyspaces, Layout, MemEngine};
@@ -43,15 +43,19 @@ pub struct Member {
 }
 
 impl Member {
-    /// Starts a member that knows only the first layout, besides what its journal has.
+    /// Starts a member that knows only the first layout, besides what its journal has. The keyspace is causal if it has an id for tokens.
     pub fn start(
         id: NodeId,
-        first: Layout,
+        (first, causal): (Layout, Option<u64>),
         journal: &[Bytes],
         mut dice: Dice,
         now: Instant,
     ) -> Member {
         let node = Node::new(id, NodeId(dice.next_u64()), ORIGIN, first);
+        let node = match causal {
+            Some(keyspace) => node.of_causal_keyspace(keyspace),
+            None => node,
+        };
         let follower = Follower::new(id);
         let mut member = Member { id, node, follower, is_closing: false, removal: None, dice };
         if let Some(kept) = journal.rsplit(Bytes::is_empty).next().filter(|kept| !kept.is_empty()) {
@@ -79,8 +83,8 @@ impl Member {
     fn follow(&mut self, catalogue: &Arc<Keyspaces>, now: Instant, out: &mut Out<Self>) {
         let layout = catalogue.get(GROUP.0).expect("the keyspace is never deleted").layout();
         self.step_node(now, Input::Request(Request::Layout(layout)), out);
-        let running = self.node.replica().map(|replica| {
-            let (is_leaderless, finished) = (true, replica.finished());
+        let running = self.node.store().map(|_| {
+            let (is_leaderless, finished) = (true, self.node.finished());
             (GROUP, RunningGroup { is_leaderless, finished, ..RunningGroup::default() })
         });
         for step in self.follower.steps(catalogue, (0, 0), &running.into_iter().collect()) {
@@ -94,7 +98,7 @@ impl Member {
                 }
             }
         }
-        if self.is_closing && self.node.replica().is_some_and(Replica::is_idle) {
+        if self.is_closing && self.node.store().is_some() && self.node.is_idle() {
             (self.node, self.is_closing) = (self.node.without_replica(), false);
             self.follower.closed(GROUP, 0);
         }

@@ -1,10 +1,13 @@
 //! Whole eventual keyspaces in the laboratory: routing, plain and serial keys, repairs, and moves under the product's catalogue.
 
+mod causal;
 mod clients;
 mod member;
 mod operator;
 mod script;
 mod simulation;
+
+pub use causal::CausalKeyspaceLab;
 
 use bytes::Bytes;
 use quorate_base::{Dice, NodeId};

@@ -25,14 +25,14 @@ pub struct Operator {
 
 impl Operator {
     /// Creates the keyspace.
-    pub fn new(nodes: u64) -> Operator {
+    pub fn new(nodes: u64, kind: KeyspaceKind) -> Operator {
         let placement =
             Placement::new((1..=nodes).map(|id| (id, MemberPlace::default())).collect());
         let store = Applier::open(MemEngine::new(), Default::default()).expect("an empty engine");
         let mut operator = Operator { store, index: 0, catalogue: Arc::default(), placement };
         operator.apply(KeyspaceChange::Create {
             name: "carts".to_owned(),
-            kind: KeyspaceKind::Eventual,
+            kind,
             settings: KeyspaceSettings { replicas: 3, ..KeyspaceSettings::default() },
             members: first_layout(nodes).nodes().iter().map(|node| node.0).collect(),
         });
@@ -72,16 +72,25 @@ impl Operator {
         self.placement = Placement::new(self.placement.members().keys().map(place).collect());
     }
 
-    /// Removes a member that is lost for good, unless that could lose a write that a majority has.
-    pub fn remove(&mut self, node: NodeId) -> bool {
-        let (layout, mut members) = (self.keyspace().layout(), self.placement.members().clone());
+    /// True if the loss of a member loses no write that a majority has.
+    pub fn may_remove(&self, node: NodeId) -> bool {
+        let (layout, members) = (self.keyspace().layout(), self.placement.members());
         let is_whole = |owners: &Assignment| {
             owners.copies() > 1 && owners.nodes().iter().all(|node| members.contains_key(&node.0))
         };
-        let is_safe = members.len() > 2 && is_whole(&layout.current) && is_whole(layout.target());
-        if !is_safe || members.remove(&node.0).is_none() {
+        members.contains_key(&node.0)
+            && members.len() > 2
+            && is_whole(&layout.current)
+            && is_whole(layout.target())
+    }
+
+    /// Removes a member that is lost for good, unless that could lose a write that a majority has.
+    pub fn remove(&mut self, node: NodeId) -> bool {
+        if !self.may_remove(node) {
             return false;
         }
+        let mut members = self.placement.members().clone();
+        members.remove(&node.0);
         self.placement = Placement::new(members);
         true
     }

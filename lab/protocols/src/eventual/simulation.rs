@@ -13,7 +13,7 @@ use quorate_quorum::KeyRange;
 use quorate_sim::oracles::Violation;
 use quorate_sim::plain::{PlainWorld, StartContext, Workload};
 use quorate_sim::swarm::Plan;
-use quorate_store::Phase;
+use quorate_store::{KeyspaceKind, Phase};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -187,7 +187,7 @@ impl Workload for EventualLab {
         Load {
             clients: Clients::new(plan.seed % 5 != 4),
             contenders: serial::Clients::default(),
-            operator: Operator::new(plan.nodes),
+            operator: Operator::new(plan.nodes, KeyspaceKind::Eventual),
             has_operator: false,
             arrived: BTreeSet::new(),
             lags: vec![Instant(0); plan.nodes as usize],
@@ -199,13 +199,13 @@ impl Workload for EventualLab {
 
     fn start(plan: &Plan, context: StartContext<'_, Member>) -> Member {
         let StartContext { node, journal, dice, now, .. } = context;
-        Member::start(node, first_layout(plan.nodes), journal, dice, now)
+        Member::start(node, (first_layout(plan.nodes), None), journal, dice, now)
     }
 
     fn handle_event(world: &mut World, node: NodeId, event: MemberEvent) {
         match event {
             MemberEvent::Node(Event::Told { id, told }) => answered(world, id, told),
-            MemberEvent::Node(event @ Event::WrongClock { .. }) => {
+            MemberEvent::Node(event @ (Event::WrongClock { .. } | Event::Replicated { .. })) => {
                 world.fail(Violation::new("no-refusal", format!("{event:?}")));
             }
             MemberEvent::Propose(change) => {

@@ -2,6 +2,7 @@
 
 mod broadcast;
 mod causal;
+mod causal_keyspaces;
 mod commit;
 mod discovery;
 mod eventual;

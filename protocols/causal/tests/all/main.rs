@@ -2,4 +2,5 @@
 
 mod odd_inputs;
 mod repair;
+mod sessions;
 mod tokens;

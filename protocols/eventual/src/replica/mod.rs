@@ -8,6 +8,9 @@ mod questions;
 mod repair;
 mod sweep;
 
+pub(crate) use questions::{may_grow, scan_keys};
+pub(crate) use sweep::may_end;
+
 use crate::ask::Told;
 use crate::message::{Body, Event, Message};
 use crate::serial::{self, Serial, SerialConfig, SerialEvent, SerialOutcome};

@@ -4,10 +4,10 @@ use super::{Replica, serves};
 use crate::ask::{Ask, Limit, Question, Status, Told};
 use crate::serial::SerialRequest;
 use crate::storage::read_all;
-use crate::{Node, Operation};
+use crate::{KeyState, Node, Operation, Value};
 use bytes::Bytes;
 use quorate_base::{Input, Instant, Out};
-use quorate_engine::Engine;
+use quorate_engine::{Engine, EngineError, EngineRead};
 use quorate_quorum::{KeyRange, Place, Refusal, Request, Usage};
 use quorate_ring::{Owners, PARTITIONS, partition};
 
@@ -60,6 +60,7 @@ impl<E: Engine> Replica<E> {
                 }
                 self.tell(id, Told::Status(self.status()));
             }
+            Ask::InSession { .. } => unreachable!("the question was refused"),
         }
     }
 
@@ -72,7 +73,7 @@ impl<E: Engine> Replica<E> {
         }
     }
 
-    fn usage(&self) -> Usage {
+    pub(crate) fn usage(&self) -> Usage {
         self.plain.usage().plus(self.sweep.serial_usage)
     }
 
@@ -95,6 +96,8 @@ impl<E: Engine> Replica<E> {
         let owners = self.layout.owners_of(key);
         let quorums = match ask {
             Ask::Status { .. } => return None,
+            // Only the node of a causal keyspace sends this.
+            Ask::InSession { .. } => return Some(Told::Moved),
             _ if !serves(owners, self.id) => return Some(Told::Moved),
             Ask::Scan { .. } | Ask::Page { .. } => return None,
             Ask::Serial(_) => {
@@ -137,15 +140,8 @@ impl<E: Engine> Replica<E> {
         let is_foreign = |at: &u8| !serves(self.layout.owners(*at), self.id);
         let end = (partition(&start)..=u8::MAX).find(is_foreign).map(|at| vec![at].into());
         let (view, range) = (self.store.view(), KeyRange { start, end });
-        let (mut keys, mut bytes) = (Vec::new(), 0);
-        for pair in read_all(&view, &range, is_serial).take(most) {
-            let Some((key, state)) = self.store.checked(pair) else { return Told::Unknown };
-            bytes += state.size();
-            if bytes > SCAN_BYTES && !keys.is_empty() {
-                break;
-            }
-            keys.push((key, state));
-        }
+        let keys = scan_keys(&view, &range, most, is_serial);
+        let Some(keys) = self.store.checked(keys) else { return Told::Unknown };
         match range.end {
             Some(next) if keys.is_empty() => Told::ContinueAt(next),
             _ => Told::Keys(keys),
@@ -153,8 +149,27 @@ impl<E: Engine> Replica<E> {
     }
 }
 
+/// The first keys of a range, for one answer to a scan.
+pub(crate) fn scan_keys(
+    view: &impl EngineRead,
+    range: &KeyRange,
+    most: usize,
+    is_serial: bool,
+) -> Result<Vec<(Bytes, KeyState<Value>)>, EngineError> {
+    let (mut keys, mut bytes) = (Vec::new(), 0);
+    for pair in read_all(view, range, is_serial).take(most) {
+        let (key, state) = pair?;
+        bytes += state.size();
+        if bytes > SCAN_BYTES && !keys.is_empty() {
+            break;
+        }
+        keys.push((key, state));
+    }
+    Ok(keys)
+}
+
 /// False for the operations with which clients free space.
-fn may_grow(operation: &Operation) -> bool {
+pub(crate) fn may_grow(operation: &Operation) -> bool {
     !matches!(
         operation,
         Operation::Delete

@@ -70,7 +70,7 @@ impl Sweep {
 }
 
 /// True if the space of a plain key can be freed some time without another write.
-pub(super) fn may_end(state: &KeyState<Value>) -> bool {
+pub(crate) fn may_end(state: &KeyState<Value>) -> bool {
     state.is_tombstone() || state.values().any(|(_, value)| value.expires())
 }
 

@@ -1,6 +1,6 @@
 //! The kinds of keyspaces. The catalogue, its formats, placement and the host ask this file about a kind.
 
-use crate::downgrade::{EVENTUAL_LEVEL, KEYSPACE_LEVEL};
+use crate::downgrade::{CAUSAL_LEVEL, EVENTUAL_LEVEL, KEYSPACE_LEVEL};
 
 /// The consistency of a keyspace. Records and commands store the number.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -10,12 +10,14 @@ pub enum KeyspaceKind {
     Strong = 1,
     /// Replicas without a leader. Each takes writes, and all of them converge.
     Eventual = 2,
+    /// Replicas without a leader that each have all keys. Each takes writes, and applies the writes of the others in causal order.
+    Causal = 3,
 }
 
 impl KeyspaceKind {
     /// The kind with this number.
     pub fn from_number(number: u8) -> Option<KeyspaceKind> {
-        [KeyspaceKind::Strong, KeyspaceKind::Eventual]
+        [KeyspaceKind::Strong, KeyspaceKind::Eventual, KeyspaceKind::Causal]
             .into_iter()
             .find(|kind| *kind as u8 == number)
     }
@@ -24,7 +26,16 @@ impl KeyspaceKind {
     pub fn is_leaderless(self) -> bool {
         match self {
             KeyspaceKind::Strong => false,
-            KeyspaceKind::Eventual => true,
+            KeyspaceKind::Eventual | KeyspaceKind::Causal => true,
+        }
+    }
+
+    /// The name of the kind, as users write it.
+    pub fn name(self) -> &'static str {
+        match self {
+            KeyspaceKind::Strong => "strong",
+            KeyspaceKind::Eventual => "eventual",
+            KeyspaceKind::Causal => "causal",
         }
     }
 
@@ -33,6 +44,7 @@ impl KeyspaceKind {
         match self {
             KeyspaceKind::Strong => KEYSPACE_LEVEL,
             KeyspaceKind::Eventual => EVENTUAL_LEVEL,
+            KeyspaceKind::Causal => CAUSAL_LEVEL,
         }
     }
 }

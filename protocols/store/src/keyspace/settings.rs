@@ -46,7 +46,8 @@ pub struct KeyspaceSettings {
     pub max_watchers: u64,
     /// The most requests of clients that each member takes in a second.
     pub max_requests: u64,
-    /// The number of replicas that must have a write on disk before it is acknowledged; 0 for a majority. Only an eventual keyspace has this setting: see
+    /// The number of replicas that must have a write on disk before it is acknowledged; 0 for a majority, or for one replica in a causal
+    /// keyspace. A strong keyspace does not have this setting: see
     /// [`Keyspace::write_quorum`].
     pub write: u32,
     /// The number of replicas that a read compares; 0 for a majority. Only an eventual keyspace has this setting: see [`Keyspace::read_quorum`].
@@ -98,16 +99,17 @@ impl fmt::Display for EventualError {
                 let reason = match kind {
                     KeyspaceKind::Strong => "a strong keyspace: its quorums are always majorities",
                     KeyspaceKind::Eventual => "an eventual keyspace, which has no leases and no watchers",
+                    KeyspaceKind::Causal => "a causal keyspace, which reads from one replica and has no leases and no watchers",
                 };
                 write!(f, "{setting} is {value}, and must be 0 for {reason}")
             }
             EventualError::QuorumTooLarge { setting, value, replicas } => {
                 write!(f, "{setting} is {value}, above the number of replicas, {replicas}")
             }
-            EventualError::NoConflicts => f.write_str("a strong keyspace orders all writes, so it has no conflicts: create an eventual keyspace"),
-EventualError::Used { name } => write!(
+            EventualError::NoConflicts => f.write_str("a strong keyspace orders all writes, so it has no conflicts: create an eventual or a causal keyspace"),
+            EventualError::Used { name } => write!(
                 f,
-                "keyspace {name:?} is eventual, which the older version cannot read: delete it first"
+                "keyspace {name:?} is eventual or causal, which the older version cannot read: delete it first"
             ),
         }
     }
@@ -156,6 +158,9 @@ impl Keyspace {
     }
 
     fn quorum(&self, setting: u32) -> usize {
+        if self.kind == KeyspaceKind::Causal {
+            return setting.max(1) as usize;
+        }
         self.fixed_quorum(setting).unwrap_or(self.copies() / 2 + 1)
     }
 
@@ -183,6 +188,11 @@ impl Keyspace {
             KeyspaceKind::Eventual => {
                 vec![("max_leases", settings.max_leases), ("max_watchers", settings.max_watchers)]
             }
+            KeyspaceKind::Causal => vec![
+                ("max_leases", settings.max_leases),
+                ("max_watchers", settings.max_watchers),
+                ("read", settings.read.into()),
+            ],
         };
         if let Some((setting, value)) = of_other_kind.into_iter().find(|(_, value)| *value > 0) {
             return Err(EventualError::SettingOfOtherKind { kind, setting, value }.into());

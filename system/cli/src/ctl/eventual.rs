@@ -1,4 +1,4 @@
-//! What `get`, `put` and `del` do in eventual keyspaces, which etcd's API does not reach: they use `quorate.v1.Data`.
+//! What `get`, `put` and `del` do in sessions, and in eventual and causal keyspaces, which etcd's API does not reach: they use `quorate.v1.Data`.
 //!
 //! The commands ask etcd's API first, so strong keyspaces cost no call more. A flag with a number of replicas is for eventual keyspaces only, and saves the first
 //! call.
@@ -20,7 +20,7 @@ use super::output::{Format, Output};
 /// How many replicas have a write on disk before the command ends.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct Write {
-    /// Of an eventual keyspace: how many replicas must have the write on disk [default: as many as the keyspace says]
+    /// Of an eventual or a causal keyspace: how many replicas must have the write on disk [default: as many as the keyspace says]
     #[arg(long, value_name = "REPLICAS", default_value_t = 0, hide_default_value = true)]
     pub write: u32,
 }
@@ -63,9 +63,13 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// True if the command has one of the flags.
+    /// True if the command has one of the flags, or a session.
     pub fn are_chosen(&self) -> bool {
-        self.write.write > 0 || self.compare.read > 0 || self.sort.serial || self.context.is_some()
+        self.write.write > 0
+            || self.compare.read > 0
+            || self.sort.serial
+            || self.context.is_some()
+            || super::session::is_used()
     }
 }
 
@@ -106,10 +110,10 @@ pub async fn get(
         RangeRequest { key, range_end, limit, keys_only, serializable, ..Default::default() };
     if request != known {
         return Err(Failure::arguments(
-            "an eventual keyspace has no revisions, orders and counts: of the flags, --prefix, --from-key, --limit, --keys-only, --consistency and --read work",
+            "revisions, orders and counts need a strong keyspace, and no --session: of the flags, --prefix, --from-key, --limit, --keys-only, --consistency and --read work",
         ));
     }
-    let data = client.data().quorums(0, read);
+    let data = super::session::data(client).quorums(0, read);
     let data = match sort.serial {
         true if read > 0 => {
             return Err(Failure::arguments("--serial asks a majority: leave --read out"));
@@ -159,7 +163,7 @@ pub async fn put(
     let PutRequest { key, value, lease, prev_kv, ignore_value, ignore_lease } = request;
     if prev_kv || ignore_value || ignore_lease {
         return Err(Failure::arguments(
-            "--prev-kv, --ignore-value and --ignore-lease are for strong keyspaces, and this one is eventual",
+            "--prev-kv, --ignore-value and --ignore-lease need a strong keyspace, and no --session",
         ));
     }
     let put = DataPutRequest {
@@ -172,7 +176,7 @@ pub async fn put(
         context: terms.context.unwrap_or_default(),
         ..Default::default()
     };
-    written(output, client.data().put_response(put).await?)
+    written(output, super::session::data(client).put_response(put).await?)
 }
 
 /// Prints the answer to a write.
@@ -205,7 +209,7 @@ pub async fn delete(
     let DeleteRangeRequest { key, range_end, prev_kv } = request;
     if prev_kv || !range_end.is_empty() {
         return Err(Failure::arguments(
-            "--prev-kv and ranges are for strong keyspaces, and this one is eventual: delete one key after the other",
+            "--prev-kv and ranges need a strong keyspace, and no --session: delete one key after the other",
         ));
     }
     let delete = DataDeleteRequest {
@@ -216,7 +220,7 @@ pub async fn delete(
         context: terms.context.unwrap_or_default(),
         ..Default::default()
     };
-    let answer = client.data().delete_response(delete).await?;
+    let answer = super::session::data(client).delete_response(delete).await?;
     let deleted = u8::from(answer.existed);
     number(output, "deleted", deleted, answer.served.as_ref(), &answer)
 }

@@ -93,7 +93,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     output.value_only = print_value_only;
     let client = global.client()?;
     let answer = match in_pieces {
-        _ if read > 0 || sort.serial => None,
+        _ if read > 0 || sort.serial || super::session::is_used() => None,
         true => unless_eventual(client.range_stream(request.clone()).await)?,
         false => unless_eventual(client.range(request.clone()).await)?,
     };

@@ -82,6 +82,8 @@ pub struct Global {
     /// The keyspace that the command uses [default: default]; `snapshot` takes several
     #[arg(long, global = true, env = "QUORATE_KEYSPACE", value_delimiter = ',', hide_env = true)]
     keyspace: Vec<String>,
+    #[command(flatten)]
+    pub session: super::session::Flags,
     /// Accepted for etcdctl's sake; this client keeps no debug log
     #[arg(long, global = true, env = "ETCDCTL_DEBUG", hide_env = true)]
     debug: bool,

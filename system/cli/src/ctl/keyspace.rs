@@ -31,7 +31,10 @@ Examples:
 An eventual keyspace takes writes at every replica, also while some of them are down. Clients of Redis reach it. A read sees the newest
 acknowledged write if --write and --read together exceed the number of replicas:
   quorate keyspace create carts --kind eventual --replicas 3 --write 2 --read 2
-  quorate keyspace create drafts --kind eventual --conflicts siblings"
+  quorate keyspace create drafts --kind eventual --conflicts siblings
+
+A causal keyspace answers from one replica, and a session never goes back, whichever member it asks:
+  quorate keyspace create feed --kind causal --replicas 3"
     )]
     Create {
         /// The name: up to 64 letters, digits, and after the first one also '-', '_' and '.'
@@ -39,7 +42,7 @@ acknowledged write if --write and --read together exceed the number of replicas:
         /// How consistent it is
         #[arg(long, value_enum, default_value_t = Kind::Strong)]
         kind: Kind,
-        /// What a read of an eventual keyspace returns after concurrent puts; cannot be altered
+        /// What a read of an eventual or a causal keyspace returns after concurrent puts; cannot be altered
         #[arg(long, value_enum, default_value_t = Rule::LastWriter)]
         conflicts: Rule,
         #[command(flatten)]
@@ -72,7 +75,7 @@ Example:
         #[command(flatten)]
         settings: Settings,
     },
-    /// Compares the replicas of an eventual keyspace, and repairs them
+    /// Compares the replicas of an eventual or a causal keyspace, and repairs them
     #[command(
         after_help = "Replicas do this by themselves every minute, and after an interruption. The command ends when they are equal, for instance before you stop another member.
 
@@ -102,6 +105,8 @@ pub enum Kind {
     Strong,
     /// Every replica takes writes, and all of them converge
     Eventual,
+    /// Every replica has all keys and takes writes, and nobody sees an answer before its question
+    Causal,
 }
 
 impl From<Kind> for KeyspaceKind {
@@ -109,15 +114,17 @@ impl From<Kind> for KeyspaceKind {
         match kind {
             Kind::Strong => Self::Strong,
             Kind::Eventual => Self::Eventual,
+            Kind::Causal => Self::Causal,
         }
     }
 }
 
 /// The name of a keyspace's kind, as `--kind` takes it.
-fn kind(keyspace: &KeyspaceInfo) -> &'static str {
+pub fn kind(keyspace: &KeyspaceInfo) -> &'static str {
     match KeyspaceKind::try_from(keyspace.kind) {
         Ok(KeyspaceKind::Unspecified | KeyspaceKind::Strong) => "strong",
         Ok(KeyspaceKind::Eventual) => "eventual",
+        Ok(KeyspaceKind::Causal) => "causal",
         Err(_) => "unknown",
     }
 }
@@ -152,11 +159,16 @@ impl From<Rule> for Conflicts {
     }
 }
 
-/// The rule of an eventual keyspace, as `--conflicts` takes it.
+/// True for an eventual or a causal keyspace.
+pub fn is_leaderless(keyspace: &KeyspaceInfo) -> bool {
+    quorate_store::KeyspaceKind::from(keyspace.kind()).is_leaderless()
+}
+
+/// The rule of an eventual or a causal keyspace, as `--conflicts` takes it.
 pub fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
     let rule = Conflicts::try_from(keyspace.settings?.conflicts);
     let name = rule.map_or("unknown", |rule| rule.as_str_name().trim_start_matches("CONFLICTS_"));
-    (keyspace.kind() == KeyspaceKind::Eventual).then(|| name.to_lowercase().replace('_', "-"))
+    is_leaderless(keyspace).then(|| name.to_lowercase().replace('_', "-"))
 }
 
 /// The settings of a keyspace. A limit of 0 is no limit.
@@ -346,10 +358,11 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
     output.line(format!("kind      {}", kind(keyspace)));
     output.line(format!("keys      {} ({})", figure(keyspace.keys), limit(settings.max_keys)));
     output.line(format!("bytes     {} ({})", figure(keyspace.bytes), limit(settings.max_bytes)));
-    if keyspace.kind() == KeyspaceKind::Eventual {
+    if is_leaderless(keyspace) {
         let quorum = |setting: u32| {
             let replicas = settings.replicas;
-            let quorum = if setting == 0 { replicas / 2 + 1 } else { setting };
+            let usual = if keyspace.kind() == KeyspaceKind::Causal { 1 } else { replicas / 2 + 1 };
+            let quorum = if setting == 0 { usual } else { setting };
             format!("{quorum} of {replicas} replicas")
         };
         output.line(format!("write     on {} before it is acknowledged", quorum(settings.write)));

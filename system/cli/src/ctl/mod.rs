@@ -49,6 +49,7 @@ mod ring;
 mod role;
 mod semaphore;
 mod service;
+mod session;
 mod snapshot;
 mod stream;
 pub mod suspicion;
@@ -172,7 +173,11 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
-    block_on(dispatch(arguments.command, &arguments.global, is_etcdctl))
+    use Command::{Counter, Del, Flag, Get, Hash, Put, Set};
+    let Arguments { command, global, .. } = arguments;
+    let is_on_keys =
+        matches!(command, Get(_) | Put(_) | Del(_) | Counter(_) | Set(_) | Hash(_) | Flag(_));
+    block_on(global.session.around(is_on_keys, dispatch(command, &global, is_etcdctl)))
 }
 
 /// Runs a command to its end, and reports its failure.

@@ -72,7 +72,11 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
             None => Condition::exists(&request.key, false),
         };
         let put = Operation::put(request.key, request.value);
-        let served = client.data().serial().transact(vec![condition], vec![put]).await?.served;
+        let served = super::session::data(&client)
+            .serial()
+            .transact(vec![condition], vec![put])
+            .await?
+            .served;
         let version = served.position.clone();
         eventual::written(&mut output, DataPutResponse { served: Some(served), version })?;
         return output.flush();

@@ -259,7 +259,7 @@ async fn update(
         level: target.sort.level(),
         ..DataUpdateRequest::new(target.key.into_vec(), change)
     };
-    Ok(global.client()?.data().update_request(request).await?)
+    Ok(super::session::data(&global.client()?).update_request(request).await?)
 }
 
 /// Reads a key, which must have the wanted type of value or be absent.
@@ -270,7 +270,7 @@ async fn read(
     global: &Global,
 ) -> Result<(Output, Read<Option<Item>>), Failure> {
     let output = global.output()?;
-    let data = global.client()?.data().quorums(0, source.compare.read);
+    let data = super::session::data(&global.client()?).quorums(0, source.compare.read);
     let data = if source.sort.serial { data.serial() } else { data };
     let answer = data.get(source.key.clone().into_vec()).await?;
     if answer.value.as_ref().is_some_and(|item| !is_wanted(item)) {

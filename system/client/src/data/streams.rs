@@ -7,7 +7,7 @@ use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::data_client::DataClient;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::{Data, Session, session};
+use super::{Data, Session, SessionToken, session};
 use crate::channel::Channel;
 use crate::opener::{Opener, Opens, is_final};
 use crate::picker::Slot;
@@ -16,6 +16,11 @@ use crate::{Client, Error};
 /// A request that can be sent again for what follows an answer.
 trait Resumes: Clone + Send + Sync + 'static {
     type Answer: Send + 'static;
+
+    /// The session token in an answer.
+    fn token(_answer: &Self::Answer) -> Option<SessionToken> {
+        None
+    }
 
     /// Sends the request.
     fn send(
@@ -80,6 +85,12 @@ impl<R: Resumes> Answers<R> {
                 Ok(Some(answer)) => {
                     self.opener.has_answered();
                     self.has_ended = !self.call.request.pass(&answer);
+                    if let Some((session, token)) =
+                        self.call.session.as_ref().zip(R::token(&answer))
+                    {
+                        // The member has accepted the session's token, so both belong to one cluster.
+                        let _ = session.merge(&token);
+                    }
                     self.has_begun = true;
                     return Ok(Some((answer, std::mem::take(&mut self.is_new))));
                 }
@@ -100,6 +111,10 @@ impl<R: Resumes> Answers<R> {
 
 impl Resumes for pb::DataScanRequest {
     type Answer = pb::DataScanResponse;
+
+    fn token(answer: &Self::Answer) -> Option<SessionToken> {
+        answer.session.parse().ok().filter(|_| !answer.session.is_empty())
+    }
 
     async fn send(
         mut service: DataClient<Channel>,

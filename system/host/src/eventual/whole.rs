@@ -1,18 +1,14 @@
-//! Requests that concern a whole eventual keyspace: scans, backups, sizes and synchronization.
+//! Requests that concern a whole leaderless keyspace: backups, sizes and synchronization.
 
-use super::{Eventual, KeyState, Operation, Usage, Value, failure};
+use super::{Eventual, Operation, Usage, unreadable};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
 use quorate_base::NodeId;
-use quorate_eventual::{Ask, Page, Status, Told, export, read_all};
-use quorate_quorum::KeyRange;
+use quorate_eventual::{Ask, Page, Status, Told, export};
 use quorate_ring::{Layout, Owners, Phase, partition};
 use quorate_store::PARTITION_LEVEL;
-use std::borrow::Cow;
 use std::time::Duration;
 
-/// The most keys in one answer to a scan.
-const SCANNED: usize = 1_000;
 /// The pause between two questions about the progress of a synchronization.
 const POLL: Duration = Duration::from_millis(20);
 
@@ -43,66 +39,7 @@ impl Cursor {
     }
 }
 
-fn unreadable(error: impl ToString) -> Failure {
-    Failure::State(error.to_string())
-}
-
 impl Eventual {
-    /// Visits keys in the order of their hashes, each as one replica has it: at least `most` keys from a cursor on, and all with the last hash among them.
-    /// Returns the next cursor, which is 0 at the end.
-    ///
-    /// # Errors
-    /// The state cannot be read, or no replica answers in time.
-    pub async fn scan(
-        &self,
-        cursor: u64,
-        most: usize,
-        now: Duration,
-        mut visit: impl FnMut(Bytes, Cow<'_, Value>),
-    ) -> Result<u64, Failure> {
-        let start = u32::try_from(cursor).unwrap_or(u32::MAX).to_be_bytes();
-        let mut start = Bytes::copy_from_slice(&start);
-        let (mut seen, mut last) = (0, None);
-        // Returns the next cursor if these are enough keys.
-        let mut take = |key: &Bytes, state: &KeyState<Value>| {
-            let hash = u32::from_be_bytes(key[..4].try_into().expect("a hash"));
-            if seen >= most && last != Some(hash) {
-                return Some(u64::from(hash));
-            }
-            (seen, last) = (seen + 1, Some(hash));
-            if let Some(value) = state.value(now) {
-                visit(key.slice(4..), value);
-            }
-            None
-        };
-        let published = self.group.published.load_full();
-        let has_all = |at| published.layout.current.owners(at).contains(&self.me);
-        if let Some(view) = published.view.as_ref().filter(|_| (0..=u8::MAX).all(has_all)) {
-            for pair in read_all(view, &KeyRange { start, end: None }, self.is_serial) {
-                let (key, state) = pair.map_err(unreadable)?;
-                if let Some(next) = take(&key, &state) {
-                    return Ok(next);
-                }
-            }
-            return Ok(0);
-        }
-        loop {
-            let scan =
-                Ask::Scan { most: most.saturating_add(1).min(SCANNED), is_serial: self.is_serial };
-            start = match self.begin(None, start, scan)?.0.await {
-                Ok(Told::ContinueAt(next)) => next,
-                Ok(Told::Keys(keys)) => {
-                    let Some((last, _)) = keys.last() else { return Ok(0) };
-                    if let Some(next) = keys.iter().find_map(|(key, state)| take(key, state)) {
-                        return Ok(next);
-                    }
-                    [&last[..], &[0]].concat().into()
-                }
-                other => return Err(failure(other)),
-            };
-        }
-    }
-
     /// The next entries of a backup, and the cursor of the rest. The first cursor is empty. Each entry is merged from all replicas that answer.
     ///
     /// # Errors
@@ -210,7 +147,7 @@ impl Eventual {
         Some(Usage { keys: sum.keys.div_ceil(copies), bytes: sum.bytes.div_ceil(copies) })
     }
 
-    fn layout(&self) -> Layout {
+    pub(super) fn layout(&self) -> Layout {
         self.group.published.load().layout.clone()
     }
 
@@ -228,7 +165,7 @@ impl Eventual {
         let begun = members.into_iter().map(begin).collect::<Result<Vec<_>, Failure>>()?;
         let mut answers = Vec::new();
         for (member, waiting) in begun {
-            answers.push((member, waiting.0.await.map_err(|_| Failure::Stopped)?));
+            answers.push((member, waiting.told().await?));
         }
         Ok(answers)
     }

@@ -95,10 +95,12 @@ impl Plan {
         for saved in saved.iter().filter(is_wanted) {
             let backup = file.backup(saved).map_err(say)?;
             if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
-                if described(&saved.info)?.kind != KeyspaceKind::Strong {
+                let kind = described(&saved.info)?.kind;
+                if kind != KeyspaceKind::Strong {
                     return Err(format!(
-                        "keyspace {:?} is eventual, and the default keyspace is strong: restore it without --as-default",
-                        saved.info.name
+                        "keyspace {:?} is {}, and the default keyspace is strong: restore it without --as-default",
+                        saved.info.name,
+                        kind.name()
                     ));
                 }
                 plan.default = Some(Source::Backup(backup));

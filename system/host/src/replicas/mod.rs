@@ -12,9 +12,12 @@ mod thread;
 pub(crate) use journal::{Journals, is_journal, read_journals};
 pub(crate) use thread::Thread;
 
+use crate::stats::{Histogram, Observed};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use quorate_base::{Input, NodeId, Ticket};
+use quorate_causal::Dependencies;
+use quorate_eventual::causal::Progress;
 use quorate_eventual::{DecodeError, Message, Request, Told};
 use quorate_node::GroupId;
 use quorate_node::catalogue::RunningGroup;
@@ -27,6 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
 type Node = quorate_eventual::Node<Cached<LsmEngine>>;
@@ -44,6 +48,8 @@ pub struct Group {
     pub next: AtomicU64,
     /// The writes of this member's clients that were refused for the limit of keys, and for that of bytes.
     refused: [AtomicU64; 2],
+    /// See [`Replication::lag`].
+    lag: Histogram,
 }
 
 /// What clients read without the thread.
@@ -53,6 +59,16 @@ pub struct Published {
     pub view: Option<Cached<View>>,
     /// The size of the replica.
     pub usage: Usage,
+    /// The writes that `view` shows; `None` unless a causal replica answers reads.
+    pub progress: Option<Progress>,
+}
+
+/// How far the replicas of a causal keyspace are apart, as this member sees it.
+pub struct Replication {
+    /// The time from a write at another replica until this member shows it.
+    pub lag: Observed,
+    /// The number of writes that this member keeps in its log, because some replica may lack them.
+    pub unconfirmed: u64,
 }
 
 /// A replica on its way to the thread.
@@ -106,6 +122,8 @@ pub struct Replicas {
     used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
     /// The open replicas, each with the last epoch whose phase it has finished.
     open: Mutex<BTreeMap<GroupId, Option<u64>>>,
+    /// The members that gossip suspects.
+    suspects: Mutex<BTreeSet<NodeId>>,
     work: Mutex<Work>,
     wake: Notify,
 }
@@ -118,6 +136,13 @@ impl crate::Host {
             keyspace.kind.is_leaderless().then(|| self.member.services.replicas.group(keyspace))?;
         let refused = group.refused.each_ref().map(|count| count.load(Ordering::Relaxed));
         Some((group.published.load().usage, refused))
+    }
+
+    /// The state of the replication in a causal keyspace; `None` unless this member serves one.
+    pub fn replication(&self, keyspace: &Keyspace) -> Option<Replication> {
+        let group = locked(&self.member.services.replicas.used).get(&GroupId(keyspace.id))?.clone();
+        let unconfirmed = group.published.load().progress.as_ref()?.unconfirmed();
+        Some(Replication { lag: group.lag.get(), unconfirmed })
     }
 }
 
@@ -154,8 +179,12 @@ impl Replicas {
     pub fn group(&self, keyspace: &Keyspace) -> Arc<Group> {
         let id = GroupId(keyspace.id);
         let new = || {
-            let published =
-                Published { layout: keyspace.layout(), view: None, usage: Usage::default() };
+            let published = Published {
+                layout: keyspace.layout(),
+                view: None,
+                usage: Usage::default(),
+                progress: None,
+            };
             let published = ArcSwap::from_pointee(published);
             Arc::new(Group {
                 id,
@@ -163,6 +192,7 @@ impl Replicas {
                 pending: 0.into(),
                 next: 1.into(),
                 refused: Default::default(),
+                lag: Histogram::doubling(Duration::from_micros(250), 18),
             })
         };
         locked(&self.used).entry(id).or_insert_with(new).clone()
@@ -182,7 +212,24 @@ impl Replicas {
 
     /// Names the members that gossip suspects. Routing avoids them, and writes leave hints for them at once.
     pub fn suspect(&self, suspects: BTreeSet<NodeId>) {
+        locked(&self.suspects).clone_from(&suspects);
         self.give(|work| work.suspects = Some(suspects));
+    }
+
+    /// True if gossip suspects a member.
+    pub fn is_suspected(&self, member: NodeId) -> bool {
+        locked(&self.suspects).contains(&member)
+    }
+
+    /// Removes the writes that the causal replicas of this member know to be stable.
+    pub fn shorten(&self, dependencies: &mut Dependencies) {
+        for id in dependencies.keyspaces().collect::<Vec<_>>() {
+            let published =
+                locked(&self.used).get(&GroupId(id)).map(|group| group.published.load());
+            if let Some(progress) = published.as_ref().and_then(|it| it.progress.as_ref()) {
+                progress.shorten(dependencies);
+            }
+        }
     }
 
     /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of the first one.

@@ -9,7 +9,7 @@ use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
 use bytes::BufMut;
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
-use quorate_eventual::{Event, Limit, Message, Replica, Request, Start, Told, Upkeep};
+use quorate_eventual::{Event, Limit, Message, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
 use quorate_quorum::Config;
 use quorate_storage::Record;
@@ -221,10 +221,11 @@ impl Worker {
     /// The node of a keyspace, which is created at its first use. `None` if the catalogue of this member does not have the keyspace.
     fn node(&mut self, id: GroupId, now: Instant) -> Option<&mut Running> {
         if !self.running.contains_key(&id) {
-            let keyspace =
-                self.catalogue.get(id.0).filter(|it| it.kind == KeyspaceKind::Eventual)?.clone();
+            let keyspace = self.catalogue.get(id.0).filter(|it| it.kind.is_leaderless())?.clone();
             let (me, run) = (self.thread.member.id, NodeId(self.thread.dice.next_u64()));
-            let turn = Turn::new(Node::new(me, run, self.origin(), keyspace.layout()));
+            let node = Node::new(me, run, self.origin(), keyspace.layout());
+            let is_causal = keyspace.kind == KeyspaceKind::Causal;
+            let turn = Turn::new(if is_causal { node.of_causal_keyspace(id.0) } else { node });
             let group = self.services().replicas.group(&keyspace);
             self.running.insert(id, Running { group, turn, clients: BTreeMap::new(), files: None });
             self.configure(&keyspace, now);
@@ -270,7 +271,7 @@ impl Worker {
     fn close(&mut self, id: GroupId) {
         self.waiting.retain(|opened| opened.id != id);
         if let Some(running) = self.running.get_mut(&id) {
-            if !running.turn.protocol().replica().is_none_or(Replica::is_idle) {
+            if !running.turn.protocol().is_idle() {
                 return self.closing.push(id);
             }
             running.turn = Turn::new(running.turn.protocol().without_replica());
@@ -285,13 +286,11 @@ impl Worker {
         let Member { services, stopping, .. } = &*self.thread.member;
         let before = running.progress();
         let Batch { writes, sends, events } = running.turn.absorb(now, inputs);
-        if let Some(replica) = running.turn.protocol().replica() {
-            if let Some(error) = replica.store().failure() {
-                return services.fatal.stop(error.to_string());
-            }
-            if let Some(epoch) = replica.finished() {
-                locked(&services.replicas.open).entry(id).and_modify(|known| *known = Some(epoch));
-            }
+        if let Some(error) = running.turn.protocol().store().and_then(|store| store.failure()) {
+            return services.fatal.stop(error.to_string());
+        }
+        if let Some(epoch) = running.turn.protocol().finished() {
+            locked(&services.replicas.open).entry(id).and_modify(|known| *known = Some(epoch));
         }
         // A client that has its answer reads the new state.
         if running.progress() != before {
@@ -310,9 +309,12 @@ impl Worker {
                 Event::Told { id, told } => running.answer(id, told),
                 Event::WrongClock { from, ahead } if now >= self.warns_at => {
                     self.warns_at = now + WARN;
-                    tracing::warn!(%from, ?ahead, "the clock of a member is wrong: its writes are ignored");
+                    tracing::warn!(%from, ?ahead, "the clock of a member is ahead: eventual keyspaces ignore its writes, and in causal ones they win over concurrent writes");
                 }
                 Event::WrongClock { .. } => {}
+                Event::Replicated { writes, lag } => {
+                    (0..writes).for_each(|_| running.group.lag.observe(lag))
+                }
             }
         }
         self.send(id, sends);
@@ -394,12 +396,11 @@ impl Running {
 
     fn publish(&self) {
         let node = self.turn.protocol();
-        let view = node.replica().map(|replica| replica.store().view());
-        let usage = node.replica().map(|replica| replica.status().usage).unwrap_or_default();
         self.group.published.store(Arc::new(Published {
             layout: node.layout().clone(),
-            view,
-            usage,
+            view: node.store().map(|store| store.view()),
+            usage: node.usage(),
+            progress: node.progress().cloned(),
         }));
     }
 
@@ -416,17 +417,17 @@ impl Running {
     }
 
     fn request_sync(&mut self) {
-        if let Some((replica, files)) = self.turn.protocol().replica().zip(self.files.as_mut())
-            && replica.store().applied() > files.sync_asked
+        if let Some((store, files)) = self.turn.protocol().store().zip(self.files.as_mut())
+            && store.applied() > files.sync_asked
         {
-            files.sync_asked = replica.store().applied();
-            replica.store().engine().request_sync();
+            files.sync_asked = store.applied();
+            store.engine().request_sync();
         }
     }
 
     /// Frees the writes that the engine has on disk, and asks it for a sync if the journal keeps many others.
     fn trim(&mut self) -> Option<Record> {
-        let synced = self.turn.protocol().replica()?.store().engine().synced();
+        let synced = self.turn.protocol().store()?.engine().synced();
         let files = self.files.as_mut()?;
         let is_at_rest = std::mem::replace(&mut files.tended, files.journaled) == files.journaled;
         if files.journaled > synced + if is_at_rest { UNSYNCED_AT_REST } else { UNSYNCED } {

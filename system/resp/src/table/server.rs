@@ -21,6 +21,9 @@ pub(super) const COMMANDS: &[Spec] = rows! { "server"
     "nextid" -1 "fast" "fast" "nondeterministic_output" [] "7.0.0"
         "Returns a unique id, or so many of them. Only Quorate has this command."
         => next_id;
+    "session" -1 "fast" "fast connection" "nondeterministic_output" [] "7.0.0"
+        "Continues the session of a token, and returns the token of the connection. Only Quorate has this command."
+        => |a| Ok(C::Session(a.from(1)));
     "dbsize" 1 "readonly fast" "keyspace read fast" "request_policy:all_shards response_policy:agg_sum" [] "1.0.0"
         "Returns the number of keys."
         => |_| Ok(C::DbSize);

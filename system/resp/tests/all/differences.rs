@@ -153,8 +153,10 @@ fn is_later(text: &str) -> bool {
 /// Every command that redis-server knows too.
 fn shared_specs() -> Vec<&'static Spec> {
     let all = table::commands().flat_map(|spec| std::iter::once(spec).chain(spec.subcommands()));
-    all.filter(|spec| !["client|setinfo", "client|no-touch", "nextid"].contains(&spec.name()))
-        .collect()
+    all.filter(|spec| {
+        !["client|setinfo", "client|no-touch", "nextid", "session"].contains(&spec.name())
+    })
+    .collect()
 }
 
 /// Collects differences, one for each command and pair of texts.

@@ -11,7 +11,7 @@ mod scan;
 mod served;
 mod watch;
 
-pub use eventual::EventualData;
+pub use eventual::Open as Leaderless;
 
 use crate::access::caller::Known;
 use crate::access::leader_watch;

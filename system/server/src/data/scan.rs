@@ -93,7 +93,12 @@ pub async fn open(
         let items = part.kvs.into_iter().map(item).collect();
         let continuation =
             last.map_or_else(Bytes::new, |last| Continuation { keyspace, revision, last }.write());
-        Ok(DataScanResponse { served: Some(served.clone()), items, continuation })
+        Ok(DataScanResponse {
+            session: String::new(),
+            served: Some(served.clone()),
+            items,
+            continuation,
+        })
     })))
 }
 

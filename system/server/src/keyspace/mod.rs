@@ -16,16 +16,15 @@ pub mod rebalance;
 pub mod usage;
 
 use crate::access::caller::Known;
-use crate::data::EventualData;
+use crate::data::Leaderless;
 use crate::errors::{eventual_keyspace, unknown_keyspace};
 use crate::service::Service;
 use crate::services::Services;
 use forward::{FORWARDED, Keeper, Members};
 use http::{HeaderValue, Request};
 use quorate_host::{GroupId, View};
-use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, KeyspaceSettings};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings};
 use quorate_wire::KEYSPACE_METADATA;
-use quorate_wire::native::v1::data_server::DataServer;
 use quota::Quota;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -62,10 +61,10 @@ impl OpenKeyspace {
 pub enum Target {
     /// The services of the default keyspace.
     Default,
-    /// Those of another keyspace.
+    /// The services of another strong keyspace.
     Here(Arc<OpenKeyspace>),
-    /// The service of an eventual keyspace.
-    Eventual(DataServer<EventualData>),
+    /// An eventual or a causal keyspace, and the most bytes of a message.
+    Eventual(Box<Leaderless>, usize),
     /// Another member.
     There(Keeper),
 }
@@ -133,14 +132,13 @@ impl Keyspaces {
         }
         let keyspace = visible(service, &known, &catalogue, &text)?;
         let keyspace = keyspace.ok_or_else(|| unknown_keyspace(&text))?;
-        if keyspace.kind == KeyspaceKind::Eventual {
+        if keyspace.kind.is_leaderless() {
             if !is_data {
-                return Err(eventual_keyspace(&text));
+                return Err(eventual_keyspace(&text, keyspace.kind.name()));
             }
-            if let Some(data) = EventualData::open(service, keyspace) {
+            if let Some(data) = Leaderless::new(service, keyspace) {
                 self.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
-                let data = DataServer::new(data).max_decoding_message_size(self.max_message_bytes);
-                return Ok(Target::Eventual(data));
+                return Ok(Target::Eventual(Box::new(data), self.max_message_bytes));
             }
         } else if let Some(open) = self.open(service, keyspace) {
             // A member that joins the keyspace may not have its data yet, and one that leaves does not get all writes.

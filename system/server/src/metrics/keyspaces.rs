@@ -30,6 +30,7 @@ type Number = fn(&Row) -> u64;
 
 /// Writes the metrics of all keyspaces but the default one.
 pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
+    replication(page, service);
     let rows = rows(service, keyspaces);
     let always: [(&str, &str, Number); 3] = [
         ("quorate_keyspace_keys", "Keys of a keyspace.", |row| row.keys),
@@ -84,6 +85,30 @@ pub fn write(page: &mut Page, service: &Service, keyspaces: &Keyspaces) {
                 page.sample(name, &[("keyspace", &row.name), ("limit", &limit)], refused);
             }
         }
+    }
+}
+
+/// Writes how far the replicas of causal keyspaces are apart.
+fn replication(page: &mut Page, service: &Service) {
+    let catalogue = service.view();
+    let causal = catalogue
+        .keyspaces()
+        .all()
+        .filter_map(|it| Some((&it.name, service.host.replication(it)?)));
+    let causal: Vec<_> = causal.collect();
+    let name = "quorate_causal_replication_lag_seconds";
+    page.metric(
+        name,
+        Kind::Histogram,
+        "Time from a write at another replica of a causal keyspace until this member shows it.",
+    );
+    for (keyspace, replication) in causal.iter().filter(|(_, it)| it.lag.count() > 0) {
+        page.buckets(name, &[("keyspace", keyspace)], &replication.lag);
+    }
+    let name = "quorate_causal_unconfirmed_writes";
+    page.metric(name, Kind::Gauge, "Writes of a causal keyspace that this member keeps in its log, because some replica may lack them.");
+    for (keyspace, replication) in &causal {
+        page.sample(name, &[("keyspace", keyspace)], replication.unconfirmed);
     }
 }
 

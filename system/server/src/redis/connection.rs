@@ -310,7 +310,9 @@ impl Connection {
             Plan::Writes(all, _) => all.iter().any(|(key, _)| must_wait(key)),
             _reads_or_waits_anyway => false,
         };
-        if self.owed.len() >= MAX_OWED || !self.owed.is_empty() && (overtakes || open.is_serial) {
+        if self.owed.len() >= MAX_OWED
+            || !self.owed.is_empty() && (overtakes || !open.replica.may_pipeline())
+        {
             self.settle().await;
         }
         let failed = |failure: Failure| told(&failure);
@@ -354,7 +356,7 @@ impl Connection {
                 self.settle().await;
                 let sees = |key: &Bytes| self.session.sees(open.keyspace.id, key);
                 let mut reply = Reply::new(&mut self.output, self.session.protocol());
-                walk.run(&open, &sees, &mut reply).await;
+                walk.run(&open.replica, &sees, &mut reply).await;
             }
             Plan::PutAllIfAbsent(_) => return Err(needs_agreement("MSETNX")),
             Plan::Watch(_) => return Err(needs_agreement("a transaction")),
@@ -480,7 +482,7 @@ impl Connection {
 
 fn needs_agreement(what: &str) -> String {
     format!(
-        "ERR {what} needs replicas that agree, and those of an eventual keyspace do not: use a strong keyspace"
+        "ERR {what} needs replicas that agree, and those of an eventual or a causal keyspace do not: use a strong keyspace"
     )
 }
 

@@ -5,8 +5,8 @@ use crate::keyspace::admin;
 use crate::keyspace::usage::Usage;
 use crate::router::Router;
 use crate::service::Service;
-use quorate_host::GroupId;
 use quorate_host::eventual::Eventual;
+use quorate_host::{GroupId, SharedSession};
 use quorate_resp::errors::NO_SUCH_DATABASE;
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, KeyspaceSettings, Keyspaces};
 use std::collections::BTreeMap;
@@ -55,7 +55,7 @@ impl Database {
     }
 }
 
-/// An eventual keyspace that a connection uses.
+/// An eventual or a causal keyspace that a connection uses.
 pub struct Open {
     /// Reads and writes its keys, through the replica of this member or of another one.
     pub replica: Eventual,
@@ -105,12 +105,16 @@ impl Databases {
         router: &Arc<Router>,
         catalogue: &Keyspaces,
         number: u32,
+        session: &SharedSession,
     ) -> Result<Database, String> {
         let (name, is_serial) = self.names.get(&number).ok_or(NO_SUCH_DATABASE)?;
+        let no_serial_keys = |kind| {
+            format!(
+                "ERR database {number} is keyspace {name:?}, which is {kind} and has no serial keys: remove {SERIAL} from --redis-db"
+            )
+        };
         let strong = |keyspace| match is_serial {
-            true => Err(format!(
-                "ERR database {number} is keyspace {name:?}, which is strong and has no serial keys: remove {SERIAL} from --redis-db"
-            )),
+            true => Err(no_serial_keys("strong")),
             false => Ok(Database::Strong(Arc::new(Strong::new(router.clone(), keyspace)))),
         };
         if name == DEFAULT_KEYSPACE {
@@ -129,7 +133,8 @@ impl Databases {
             });
         };
         match keyspace.kind {
-            KeyspaceKind::Eventual => {}
+            KeyspaceKind::Causal if *is_serial => return Err(no_serial_keys("causal")),
+            KeyspaceKind::Eventual | KeyspaceKind::Causal => {}
             KeyspaceKind::Strong => return strong(Some(keyspace.clone())),
         }
         let replica = router.services.service.host.eventual(GroupId(keyspace.id));
@@ -139,7 +144,7 @@ impl Databases {
             (router.keyspaces.eventual_usage(catalogue, keyspace.id), *is_serial);
         let (replica, write_quorum) = match is_serial {
             true => (replica.serial(), keyspace.copies() / 2 + 1),
-            false => (replica, keyspace.write_quorum()),
+            false => (replica.in_session(session).with_quorum_scans(), keyspace.write_quorum()),
         };
         let open = Open { replica, keyspace: keyspace.clone(), usage, is_serial, write_quorum };
         Ok(Database::Eventual(Arc::new(open)))

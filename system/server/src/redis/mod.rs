@@ -1,9 +1,10 @@
-//! The Redis protocol over eventual and strong keyspaces.
+//! The Redis protocol over eventual, causal and strong keyspaces.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `connection.rs` | reads requests, carries them out in their order, and writes the replies |
 //! | `session.rs` | what belongs to one connection, and the commands about it |
+//! | `token.rs` | `SESSION`, which carries a session token to another connection |
 //! | `databases.rs` | which keyspace a database number means |
 //! | `plan.rs` | how a command on keys is carried out, and which rights it needs |
 //! | `writes.rs`, `reads.rs`, `collections.rs` | commands that one operation on each key carries out, or one read |
@@ -28,6 +29,7 @@ mod server;
 mod session;
 mod steps;
 pub mod strong;
+mod token;
 mod transaction;
 mod walk;
 mod writes;
@@ -83,6 +85,7 @@ fn told(failure: &Failure) -> String {
             "TIMEOUT fewer replicas than needed answered in time; a write may still spread"
                 .to_owned()
         }
+        Failure::MissingWrite { .. } => format!("TRYAGAIN {failure}"),
         other => format!("ERR {other}"),
     }
 }

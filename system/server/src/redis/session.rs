@@ -6,10 +6,12 @@ use super::databases::{Database, Open};
 use super::plan::Plan;
 use super::rights::{self, Rights};
 use super::strong::Strong;
-use super::{server, walk};
+use super::{server, token, walk};
 use crate::router::Router;
 use crate::service::Service;
 use bytes::{Bytes, BytesMut};
+use quorate_causal::Access;
+use quorate_host::SharedSession;
 use quorate_host::eventual::time_of_day;
 use quorate_resp::errors::{
     DISCARD_WITHOUT_MULTI, EXEC_WITHOUT_MULTI, HELLO_WITHOUT_AUTH, NO_SUCH_CLIENT,
@@ -50,6 +52,8 @@ pub struct Session {
     /// Why this member cannot judge the rights.
     unsure: Option<String>,
     is_closing: bool,
+    /// What the connection has read and written, in all databases.
+    seen: SharedSession,
 }
 
 impl Session {
@@ -57,6 +61,7 @@ impl Session {
     pub fn new(redis: Arc<Redis>, router: Arc<Router>, client: Arc<Client>) -> Session {
         let catalogue = redis.service.host.catalogue();
         Session {
+            seen: token::new_session(&redis.service),
             redis,
             router,
             client,
@@ -169,7 +174,7 @@ impl Session {
     /// # Errors
     /// A reply that says why there is none here.
     pub fn open_database(&self, number: u32) -> Result<Database, String> {
-        self.redis.databases.open(&self.router, &self.keyspaces, number)
+        self.redis.databases.open(&self.router, &self.keyspaces, number, &self.seen)
     }
 
     /// Counts a request to the eventual keyspace of the database.
@@ -206,7 +211,11 @@ impl Session {
         let request =
             RedisExecuteRequest { commands, watches, resp3, database, ..Default::default() };
         // The future is large, and would slow down the commands of eventual keyspaces.
-        Box::pin(strong.execute(self.user(), request)).await
+        let response = Box::pin(strong.execute(self.user(), request)).await?;
+        for access in [Access::Read, Access::Write] {
+            self.seen.observe_revision(access, strong.id(), response.revision);
+        }
+        Ok(response)
     }
 
     /// Runs one command in a strong keyspace.
@@ -320,7 +329,7 @@ impl Session {
             Command::FromBrowser => self.is_closing = true,
             Command::Reset => {
                 (self.protocol, self.database, self.open) = (Protocol::Resp2, 0, None);
-                self.user = None;
+                (self.user, self.seen) = (None, token::new_session(self.service()));
                 self.judge();
                 *self.client.about() = super::clients::About::default();
                 Reply::new(output, self.protocol).simple("RESET");
@@ -344,6 +353,7 @@ impl Session {
                 reply.bulk(now.subsec_micros().to_string());
             }
             Command::NextId(count) => server::next_ids(self.service(), count, &mut reply).await,
+            Command::Session(arguments) => self.continue_session(&arguments, &mut reply),
             Command::Wait { .. } => match self.open() {
                 // Replicas beyond the write quorum may have the writes, too. Nobody asks them.
                 Ok(database) => reply.integer(database.write_quorum() as i64 - 1),
@@ -353,6 +363,16 @@ impl Session {
             Command::Discard => reply.error(DISCARD_WITHOUT_MULTI),
             Command::Absent(absent) => reply.error(absent.to_string()),
             other => reply.error(format!("ERR Quorate cannot carry out {other:?}")),
+        }
+    }
+
+    fn continue_session(&mut self, arguments: &[Bytes], reply: &mut Reply<'_>) {
+        match token::continued(self.service(), &self.seen, arguments) {
+            Ok(seen) => {
+                reply.bulk(seen.lock().token().to_string());
+                (self.seen, self.open) = (seen, None);
+            }
+            Err(why) => reply.error(why),
         }
     }
 
@@ -396,7 +416,13 @@ impl Session {
             for (number, database) in self.all_databases().flatten() {
                 let count = match &database {
                     Database::Eventual(open) => {
-                        walk::count(open, &|key| self.sees(database.id(), key)).await.ok()
+                        // Monitors ask often, so one replica is enough.
+                        let replica =
+                            self.service().host.eventual(quorate_host::GroupId(database.id()));
+                        let replica =
+                            replica.map(|it| if open.is_serial { it.serial() } else { it });
+                        let Some(replica) = replica else { continue };
+                        walk::count(&replica, &|key| self.sees(database.id(), key)).await.ok()
                     }
                     Database::Strong(strong) => self.count_strong_keys(strong).await,
                 };

@@ -1,11 +1,10 @@
-//! Commands about all keys. They visit one replica in steps, so that other clients are served in between.
+//! Commands about all keys. They visit the keys in steps, so that other clients are served in between.
 
-use super::databases::Open;
 use super::plan::Plan;
 use super::{reads, told};
 use bytes::Bytes;
 use quorate_host::Failure;
-use quorate_host::eventual::time_of_day;
+use quorate_host::eventual::{Eventual, time_of_day};
 use quorate_resp::{ClusterCommand, Command, Reply, ScanOptions, glob, slot};
 use std::ops::ControlFlow::{self, Break, Continue};
 
@@ -56,15 +55,14 @@ pub type Sees<'a> = &'a (dyn Fn(&Bytes) -> bool + Sync);
 /// # Errors
 /// The state cannot be read.
 async fn visit_all(
-    open: &Open,
+    replica: &Eventual,
     sees: Sees<'_>,
     mut visit: impl FnMut(Bytes) -> bool + Send,
 ) -> Result<(), Failure> {
     let (mut cursor, mut goes_on) = (0, true);
     while goes_on {
         let now = time_of_day();
-        cursor = open
-            .replica
+        cursor = replica
             .scan(cursor, STEP, now, |key, value| {
                 if goes_on && value.kind(now).is_some() && sees(&key) {
                     goes_on = visit(key);
@@ -81,9 +79,9 @@ async fn visit_all(
 ///
 /// # Errors
 /// The state cannot be read.
-pub async fn count(open: &Open, sees: Sees<'_>) -> Result<i64, Failure> {
+pub async fn count(replica: &Eventual, sees: Sees<'_>) -> Result<i64, Failure> {
     let mut count = 0;
-    visit_all(open, sees, |_| {
+    visit_all(replica, sees, |_| {
         count += 1;
         true
     })
@@ -93,47 +91,47 @@ pub async fn count(open: &Open, sees: Sees<'_>) -> Result<i64, Failure> {
 
 impl Walk {
     /// Carries out the command in one keyspace.
-    pub async fn run(self, open: &Open, sees: Sees<'_>, reply: &mut Reply<'_>) {
-        if let Err(failure) = self.answer(open, sees, reply).await {
+    pub async fn run(self, replica: &Eventual, sees: Sees<'_>, reply: &mut Reply<'_>) {
+        if let Err(failure) = self.answer(replica, sees, reply).await {
             reply.error(told(&failure));
         }
     }
 
     async fn answer(
         self,
-        open: &Open,
+        replica: &Eventual,
         sees: Sees<'_>,
         reply: &mut Reply<'_>,
     ) -> Result<(), Failure> {
         let mut found = Vec::new();
         match self {
             Walk::Scan(options) => {
-                let cursor = scan(open, &options, sees, &mut found).await?;
+                let cursor = scan(replica, &options, sees, &mut found).await?;
                 reply.array(2);
                 reply.bulk(cursor.to_string());
             }
             Walk::Keys(pattern) => {
-                visit_all(open, sees, |key| {
+                visit_all(replica, sees, |key| {
                     found.extend(glob::matches(&pattern, &key, false).then_some(key));
                     true
                 })
                 .await?;
             }
             Walk::Count => {
-                reply.integer(count(open, sees).await?);
+                reply.integer(count(replica, sees).await?);
                 return Ok(());
             }
             Walk::Random => {
-                reply.optional(random(open, sees).await?);
+                reply.optional(random(replica, sees).await?);
                 return Ok(());
             }
             Walk::CountSlot(wanted) => {
-                let count = count(open, &|key| slot::slot(key) == wanted && sees(key)).await?;
+                let count = count(replica, &|key| slot::slot(key) == wanted && sees(key)).await?;
                 reply.integer(count);
                 return Ok(());
             }
             Walk::KeysInSlot(wanted, most) => {
-                visit_all(open, &|key| slot::slot(key) == wanted && sees(key), |key| {
+                visit_all(replica, &|key| slot::slot(key) == wanted && sees(key), |key| {
                     if (found.len() as u64) < most {
                         found.push(key);
                     }
@@ -142,7 +140,7 @@ impl Walk {
                 .await?;
             }
             Walk::Flush { .. } => {
-                open.replica.clear().await?;
+                replica.clear().await?;
                 reply.ok();
                 return Ok(());
             }
@@ -156,7 +154,7 @@ impl Walk {
 /// Collects what is asked of at least as many keys as `COUNT` says, and returns the next cursor. Deleted keys that still have a tombstone do not
 /// count, unless there are very many.
 async fn scan(
-    open: &Open,
+    replica: &Eventual,
     options: &ScanOptions,
     sees: Sees<'_>,
     found: &mut Vec<Bytes>,
@@ -165,8 +163,7 @@ async fn scan(
     let (kinds, patterns) = (options.kind.as_ref(), options.pattern.as_ref());
     let (mut cursor, mut seen) = (options.cursor, 0);
     for _ in 0..=STEP / count {
-        cursor = open
-            .replica
+        cursor = replica
             .scan(cursor, count, now, |key, value| {
                 let Some(kind) = value.kind(now).map(reads::name) else { return };
                 seen += 1;
@@ -185,14 +182,13 @@ async fn scan(
 }
 
 /// The first key from a random place on.
-async fn random(open: &Open, sees: Sees<'_>) -> Result<Option<Bytes>, Failure> {
+async fn random(replica: &Eventual, sees: Sees<'_>) -> Result<Option<Bytes>, Failure> {
     let mut cursor = super::collections::dice().below(1 << 32);
     // The second round begins with the first key of all, and passes the random place.
     for _ in 0..2 {
         loop {
             let (now, mut found) = (time_of_day(), None);
-            cursor = open
-                .replica
+            cursor = replica
                 .scan(cursor, SAMPLED, now, |key, value| {
                     if found.is_none() && value.kind(now).is_some() && sees(&key) {
                         found = Some(key);

@@ -391,6 +391,9 @@ pub struct DataScanResponse {
     /// The place behind these keys, for DataScanRequest.continuation. Empty if no keys follow.
     #[prost(bytes = "bytes", tag = "3")]
     pub continuation: ::prost::bytes::Bytes,
+    /// In a causal keyspace: the token of the session after these keys. The token in the metadata covers only the first answer of a call.
+    #[prost(string, tag = "4")]
+    pub session: ::prost::alloc::string::String,
 }
 /// One operation.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -555,7 +558,7 @@ pub struct Change {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Level {
-    /// LEVEL_LINEARIZABLE in a strong keyspace, and LEVEL_QUORUM in an eventual one. A scan of an eventual keyspace is LEVEL_LOCAL.
+    /// LEVEL_LINEARIZABLE in a strong keyspace, LEVEL_CAUSAL in a causal one, and LEVEL_QUORUM in an eventual one. A scan of an eventual keyspace is LEVEL_LOCAL.
     Unspecified = 0,
     /// Those that the answering member has. Newer ones may be missing.
     Local = 1,
@@ -658,6 +661,8 @@ pub mod data_client {
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
     /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
     /// | all others | unknown | no | read before you repeat a write |
+    ///
+    /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
     ///
     /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
     ///
@@ -1047,6 +1052,8 @@ pub mod data_server {
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
     /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
     /// | all others | unknown | no | read before you repeat a write |
+    ///
+    /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
     ///
     /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
     ///
@@ -2276,6 +2283,9 @@ pub enum KeyspaceKind {
     /// Every replica takes writes, also while it cannot reach the others, and all replicas converge. quorate.v1.Data and clients of Redis reach such a
     /// keyspace, and etcd's API does not.
     Eventual = 2,
+    /// Every replica has all keys and takes writes. Nobody sees a write before the writes that it depends on. It has the values and the clients of an
+    /// EVENTUAL keyspace, without serial keys. Of the settings of an EVENTUAL keyspace it lacks "read", and a "write" of 0 means one replica.
+    Causal = 3,
 }
 impl KeyspaceKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2287,6 +2297,7 @@ impl KeyspaceKind {
             Self::Unspecified => "KEYSPACE_KIND_UNSPECIFIED",
             Self::Strong => "KEYSPACE_KIND_STRONG",
             Self::Eventual => "KEYSPACE_KIND_EVENTUAL",
+            Self::Causal => "KEYSPACE_KIND_CAUSAL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2295,6 +2306,7 @@ impl KeyspaceKind {
             "KEYSPACE_KIND_UNSPECIFIED" => Some(Self::Unspecified),
             "KEYSPACE_KIND_STRONG" => Some(Self::Strong),
             "KEYSPACE_KIND_EVENTUAL" => Some(Self::Eventual),
+            "KEYSPACE_KIND_CAUSAL" => Some(Self::Causal),
             _ => None,
         }
     }
@@ -2548,7 +2560,7 @@ pub mod keyspace_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Keyspace", "List"));
             self.inner.unary(req, path, codec).await
         }
-        /// Compares all replicas of an EVENTUAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
+        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
         /// The answer arrives when they are equal, except for what was written meanwhile.
         pub async fn sync(
             &mut self,
@@ -2627,7 +2639,7 @@ pub mod keyspace_server {
             tonic::Response<super::KeyspaceListResponse>,
             tonic::Status,
         >;
-        /// Compares all replicas of an EVENTUAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
+        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
         /// The answer arrives when they are equal, except for what was written meanwhile.
         async fn sync(
             &self,
@@ -4420,7 +4432,7 @@ pub mod ids_server {
 /// A request for a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupSaveRequest {
-    /// The id of an eventual keyspace.
+    /// The id of an eventual or a causal keyspace.
     #[prost(uint64, tag = "1")]
     pub keyspace: u64,
 }

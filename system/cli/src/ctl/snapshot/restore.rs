@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
+use quorate_client::native::KeyspaceKind;
+use quorate_host::backup::ClusterFile;
 use quorate_host::offline::{NewMember, Phase, RestoredCluster, Selection, restore_keyspaces};
 
 use super::progress::Progress;
@@ -88,7 +90,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
             "snapshot restore requires exactly one argument <filename>",
         ));
     };
-    let path = path.clone();
+    let (path, causal) = (path.clone(), causal_keyspaces(Path::new(path)));
     let new = arguments.member()?;
     let selection = select(global.keyspaces(), arguments.as_default)?;
     let is_cancelled = Arc::new(AtomicBool::new(false));
@@ -106,8 +108,15 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     interrupted.abort();
     let made = made.map_err(|error| Failure::new(ERROR, error))?;
     let mut output = global.output()?;
-    tell(&mut output, &new, &selection, &made);
+    tell(&mut output, &new, &selection, &made, &causal);
     output.flush()
+}
+
+/// The names of the causal keyspaces in a backup. The restore itself reports a file that cannot be read.
+fn causal_keyspaces(path: &Path) -> Vec<String> {
+    let saved = ClusterFile::open(path).and_then(|mut file| file.keyspaces()).unwrap_or_default();
+    let causal = saved.into_iter().filter(|saved| saved.info.kind() == KeyspaceKind::Causal);
+    causal.map(|saved| saved.info.name).collect()
 }
 
 /// The keyspaces that the flags select.
@@ -123,7 +132,13 @@ fn select(names: &[String], as_default: bool) -> Result<Selection, Failure> {
     }
 }
 
-fn tell(output: &mut Output, new: &NewMember, selection: &Selection, made: &RestoredCluster) {
+fn tell(
+    output: &mut Output,
+    new: &NewMember,
+    selection: &Selection,
+    made: &RestoredCluster,
+    causal: &[String],
+) {
     let member = &made.member;
     output.line(format!(
         "Restored {} keys at revision {} into {}",
@@ -142,6 +157,9 @@ fn tell(output: &mut Output, new: &NewMember, selection: &Selection, made: &Rest
     for keyspace in &made.keyspaces {
         let (name, members) = (&keyspace.name, keyspace.members.join(", "));
         output.line(match keyspace.content {
+            Some((_, keys)) if causal.contains(name) => {
+                format!("Keyspace {name}: {keys} keys, causal, on {members}")
+            }
             Some((0, keys)) => format!("Keyspace {name}: {keys} keys, eventual, on {members}"),
             Some((revision, keys)) => {
                 format!("Keyspace {name}: {keys} keys at revision {revision}, on {members}")

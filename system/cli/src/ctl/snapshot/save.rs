@@ -14,9 +14,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::ctl::keyspace::is_leaderless;
 use clap::Args;
 use quorate_client::native::{
-    BackupSaveRequest, KeyspaceInfo, KeyspaceKind, KeyspaceListRequest, KeyspaceListResponse,
+    BackupSaveRequest, KeyspaceInfo, KeyspaceListRequest, KeyspaceListResponse,
 };
 use quorate_client::{Client, Error};
 use quorate_host::rescue::{RescuedKeyspace, Survivor};
@@ -182,7 +183,10 @@ fn read_stopped(
     partial.finish(path)?;
     lines.extend(wanted.misses("other members keep them", survivor.elsewhere.iter()));
     lines.extend(
-        wanted.misses("they are eventual and need running members", survivor.eventual.iter()),
+        wanted.misses(
+            "they are eventual or causal and need running members",
+            survivor.eventual.iter(),
+        ),
     );
     lines.extend(wanted.leaves_out());
     Ok(lines)
@@ -252,7 +256,7 @@ async fn save_from(
     let names = &wanted.named;
     let list = list(client).await?;
     let chosen = choose(&list.keyspaces, wanted)?;
-    let has_list = chosen.len() > 1 || chosen.iter().any(|keyspace| is_eventual(keyspace));
+    let has_list = chosen.len() > 1 || chosen.iter().any(|keyspace| is_leaderless(keyspace));
     let mut partial = Partial::create(path, has_list).map_err(failed)?;
     let mut version = String::new();
     let (mut deleted, mut too_old) = (Vec::new(), Vec::new());
@@ -263,7 +267,7 @@ async fn save_from(
         failed(format!("cannot save keyspace {name:?}: {why}{way_out}"))
     };
     for keyspace in chosen.iter().copied() {
-        let copied = match is_eventual(keyspace) {
+        let copied = match is_leaderless(keyspace) {
             true => copy_eventual(client, keyspace, &mut partial).await,
             false => {
                 copy_strong(client, &list, keyspace, &mut partial).await.map(|told| version = told)
@@ -286,7 +290,7 @@ async fn save_from(
             Some(Code::NotFound) if is_optional && is_deleted(client, keyspace).await? => {
                 deleted.push(&keyspace.name)
             }
-            Some(Code::Unimplemented) if is_eventual(keyspace) => match is_optional {
+            Some(Code::Unimplemented) if is_leaderless(keyspace) => match is_optional {
                 true => too_old.push(&keyspace.name),
                 false => return Err(cannot(keyspace, TOO_OLD)),
             },
@@ -357,13 +361,9 @@ async fn is_deleted(client: &Client, keyspace: &KeyspaceInfo) -> Result<bool, Fa
     Ok(!list(client).await?.keyspaces.iter().any(|now| now.id == keyspace.id))
 }
 
-fn is_eventual(keyspace: &KeyspaceInfo) -> bool {
-    keyspace.kind() == KeyspaceKind::Eventual
-}
-
 fn cannot_save_eventual(name: &str) -> String {
     format!(
-        "keyspace {name:?} is eventual, and --data-dir saves strong keyspaces only: save it from a running cluster"
+        "keyspace {name:?} is eventual or causal, and --data-dir saves strong keyspaces only: save it from a running cluster"
     )
 }
 

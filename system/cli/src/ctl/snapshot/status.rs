@@ -12,7 +12,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use clap::Args;
-use quorate_client::native::{KeyspaceInfo, KeyspaceKind};
+use quorate_client::native::KeyspaceInfo;
 use quorate_host::backup::{BackupError, CLUSTER_MAGIC, ClusterFile, MAGIC};
 use quorate_host::offline::Source;
 use quorate_store::Summary;
@@ -119,7 +119,7 @@ fn read_keyspaces(
     let mut keyspaces = Vec::new();
     for saved in file.keyspaces()? {
         let mut backup = file.backup(&saved)?;
-        let (revision, keys) = if saved.info.kind() == KeyspaceKind::Eventual {
+        let (revision, keys) = if crate::ctl::keyspace::is_leaderless(&saved.info) {
             (0, backup.entries(reading, |_| Ok(()))?)
         } else {
             backup.summary(reading).map(|summary| (summary.revision, summary.keys))?
@@ -199,7 +199,7 @@ impl Saved {
         let numbers = all.into_iter().filter(|(_, value)| *value > 0);
         let mut all: Vec<_> = numbers.map(|(name, value)| (name, value.into())).collect();
         if let Some(conflicts) = crate::ctl::keyspace::conflicts(&self.info) {
-            all.insert(0, ("kind", "eventual".into()));
+            all.insert(0, ("kind", crate::ctl::keyspace::kind(&self.info).into()));
             all.push(("conflicts", conflicts.into()));
         }
         all

@@ -3,6 +3,7 @@
 mod backup;
 mod backup_eventual;
 mod backup_keyspaces;
+mod causal;
 mod check;
 pub mod common;
 mod conflicts;

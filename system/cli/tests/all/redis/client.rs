@@ -27,7 +27,12 @@ pub fn address(cluster: &Cluster, member: usize) -> String {
 impl Redis {
     /// Connects to a member.
     pub fn connect(cluster: &Cluster, member: usize) -> Redis {
-        let stream = TcpStream::connect(address(cluster, member)).expect("connect");
+        Redis::at(&address(cluster, member))
+    }
+
+    /// Connects to an address.
+    pub fn at(address: &str) -> Redis {
+        let stream = TcpStream::connect(address).expect("connect");
         stream.set_read_timeout(Some(LIMIT)).expect("a time limit");
         stream.set_nodelay(true).expect("no delay");
         Redis(BufReader::new(stream))

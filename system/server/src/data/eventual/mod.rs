@@ -1,47 +1,48 @@
-//! `quorate.v1.Data` in eventual keyspaces: a replica takes each request, and asks as many others as the request or the keyspace says.
+//! `quorate.v1.Data` in eventual and causal keyspaces: a replica takes each request, and asks as many others as the request or the keyspace says.
 //!
-//! [`convert`] turns requests into operations and values into messages, [`scan`] visits the keys of one replica, and [`refusals`] has the errors.
+//! [`checks`] refuses what the keyspace does not offer, [`convert`] turns requests into operations and values into messages, [`scan`] visits the keys of one replica, and [`refusals`] has the errors.
 //! Linearizable requests are for serial keys: see [`serial`].
 
+mod checks;
 mod convert;
 pub mod refusals;
 mod scan;
 mod serial;
 
 use super::convert::checked_key;
-use super::served::check_level;
 use super::{Answers, run_all, sized};
 use crate::access::caller::Known;
 use crate::errors;
 use crate::service::Service;
 use bytes::Bytes;
-use prost::Message;
 use quorate_host::eventual::{
     Answer, Context, Eventual, Expiry, OnlyIf, Operation, Rule, SerialOperation, rule_of,
     time_of_day,
 };
-use quorate_host::{Failure, GroupId};
-use quorate_store::Keyspace;
-use quorate_store::touch::{Right, Span};
+use quorate_host::{Failure, GroupId, SharedSession};
+use quorate_store::touch::Right;
+use quorate_store::{Keyspace, KeyspaceKind};
 use quorate_wire::failure;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::data_server::Data;
 use quorate_wire::native::v1::{Level, operation, operation_result};
-use refusals::{lacks, refused, too_few};
+use refusals::{refused, too_few};
 use std::sync::Arc;
 use tonic::{Request, Response, Status};
 
-/// The service of one eventual keyspace.
+/// The service for one call to an eventual or a causal keyspace.
 #[derive(Clone)]
 pub struct EventualData(Arc<Open>);
 
-/// An eventual keyspace that this member keeps.
-struct Open {
+/// An eventual or a causal keyspace that this member keeps.
+#[derive(Clone)]
+pub struct Open {
     /// The shared state of the default keyspace's services.
     service: Arc<Service>,
     replica: Eventual,
     id: u64,
     name: String,
+    kind: KeyspaceKind,
     /// The rule for concurrent puts; `None` if the last writer wins.
     rule: Option<Rule>,
     /// The number of replicas of each key.
@@ -51,9 +52,6 @@ struct Open {
     /// How many replicas a read compares, unless the request says so.
     read: u32,
 }
-
-/// The level of the cluster from which all members know flags and operation ids.
-const FLAGS_AND_IDS: u32 = 7;
 
 /// How a request wants its write to be performed.
 struct Terms {
@@ -69,22 +67,38 @@ fn chosen(replicas: u32) -> Option<usize> {
     (replicas > 0).then_some(replicas as usize)
 }
 
-impl EventualData {
-    /// The service of a keyspace; `None` if this member does not keep it. `service` is that of the default keyspace.
-    pub fn open(service: &Arc<Service>, keyspace: &Keyspace) -> Option<EventualData> {
+impl Open {
+    /// A keyspace; `None` if this member does not keep it. `service` is that of the default keyspace.
+    pub fn new(service: &Arc<Service>, keyspace: &Keyspace) -> Option<Open> {
         let keeps = keyspace.members.contains(&service.host.member_id());
-        Some(EventualData(Arc::new(Open {
+        Some(Open {
             service: service.clone(),
             replica: keeps.then(|| service.host.eventual(GroupId(keyspace.id))).flatten()?,
             id: keyspace.id,
             name: keyspace.name.clone(),
+            kind: keyspace.kind,
             rule: rule_of(keyspace),
             all: keyspace.copies() as u32,
             write: keyspace.write_quorum() as u32,
             read: keyspace.read_quorum() as u32,
-        })))
+        })
     }
 
+    /// True for a causal keyspace.
+    pub fn is_causal(&self) -> bool {
+        self.kind == KeyspaceKind::Causal
+    }
+
+    /// The service for a call with this session.
+    pub fn serving(mut self, session: Option<&SharedSession>) -> EventualData {
+        if let Some(session) = session {
+            self.replica = self.replica.in_session(session);
+        }
+        EventualData(Arc::new(self))
+    }
+}
+
+impl EventualData {
     /// Runs one operation of a batch.
     async fn run(self, known: Known, operation: pb::Operation) -> operation_result::Kind {
         let reads = matches!(operation.kind, Some(operation::Kind::Get(_)) | None);
@@ -117,11 +131,12 @@ impl Open {
         request: pb::DataGetRequest,
     ) -> Result<pb::DataGetResponse, Status> {
         let pb::DataGetRequest { key, level, max_staleness_ms, read_replicas } = request;
-        let (key, level) = (checked_key(key)?, check_level(level)?);
+        let (key, level) = (checked_key(key)?, self.check_level(level)?);
         self.check_staleness(max_staleness_ms)?;
         if level == Level::Linearizable {
             return self.get_serial(known, key, read_replicas).await;
         }
+        self.check_read_replicas(read_replicas)?;
         let asked = if level == Level::Local { read_replicas.max(1) } else { read_replicas };
         let answers = self.replicas(asked, self.read)?;
         self.check_right(known, &key, Right::Read)?;
@@ -157,13 +172,11 @@ impl Open {
             operation_id,
             read_replicas,
         } = request;
-        let (key, level) = (checked_key(key)?, check_level(level)?);
+        let (key, level) = (checked_key(key)?, self.check_level(level)?);
         if lease != 0 {
-            return Err(lacks(
-                &self.name,
-                "leases",
-                "give the key an expiry time (expire_after_ms in the API)",
-            ));
+            return Err(
+                self.lacks("leases", "give the key an expiry time (expire_after_ms in the API)")
+            );
         }
         self.check_version(if_version)?;
         let expiry = convert::moment(expire_after_ms).map_or(Expiry::Never, Expiry::At);
@@ -189,7 +202,7 @@ impl Open {
             context,
             operation_id,
         } = request;
-        let (key, level) = (checked_key(key)?, check_level(level)?);
+        let (key, level) = (checked_key(key)?, self.check_level(level)?);
         self.check_version(if_version)?;
         let terms = Terms { level, read_replicas, write_replicas, context, operation_id };
         let (answer, served) = self.perform(known, &key, Operation::Delete, terms).await?;
@@ -211,7 +224,7 @@ impl Open {
             read_replicas,
             operation_id,
         } = request;
-        let (key, level) = (checked_key(key)?, check_level(level)?);
+        let (key, level) = (checked_key(key)?, self.check_level(level)?);
         let change = convert::operation(change)?;
         let terms =
             Terms { level, read_replicas, write_replicas, context: String::new(), operation_id };
@@ -230,6 +243,7 @@ impl Open {
     ) -> Result<(Answer, pb::Served), Status> {
         let Terms { level, read_replicas, write_replicas, context, operation_id } = terms;
         self.check_operation(known, key, &operation)?;
+        self.check_read_replicas(read_replicas)?;
         if level == Level::Linearizable {
             self.check_majority(read_replicas.max(write_replicas))?;
             serial::no_context(&context)?;
@@ -238,8 +252,8 @@ impl Open {
                 .await;
         }
         if operation_id.is_some() {
-            let instead = "leave operation_id out, or use a serial key with LEVEL_LINEARIZABLE";
-            return Err(lacks(&self.name, "operation ids for plain keys", instead));
+            let instead = "leave operation_id out, or use a strong keyspace or a serial key of an eventual one";
+            return Err(self.lacks("operation ids for plain keys", instead));
         }
         let acks = self.replicas(write_replicas, self.write)?;
         let is_usual_put = read_replicas == 0 && matches!(operation, Operation::Put { .. });
@@ -273,40 +287,9 @@ impl Open {
             return Ok(operation);
         }
         let instead = "its last writer wins, so leave the context out";
-        let rule = self.rule.ok_or_else(|| lacks(&self.name, "contexts", instead))?;
+        let rule = self.rule.ok_or_else(|| self.lacks("contexts", instead))?;
         let seen = Context::from_token(context, self.id, key);
         Ok(operation.replacing(rule, seen.ok_or_else(|| refusals::foreign_context(context, key))?))
-    }
-
-    /// Refuses a feature that the build of some member does not know.
-    fn check_builds(&self, feature: &str) -> Result<(), Status> {
-        let level = self.service.host.level();
-        if level >= FLAGS_AND_IDS {
-            return Ok(());
-        }
-        Err(Status::failed_precondition(format!(
-            "quorate: {feature} need level {FLAGS_AND_IDS}, and the cluster has level {level}: upgrade all members"
-        )))
-    }
-
-    /// Checks that the user may perform an operation, and that all members know it.
-    fn check_operation(
-        &self,
-        known: &Known,
-        key: &Bytes,
-        operation: &Operation,
-    ) -> Result<(), Status> {
-        if matches!(operation, Operation::SetFlag(_)) {
-            self.check_builds("flags")?;
-        }
-        // The answer to these operations tells what the key had.
-        if matches!(
-            operation,
-            Operation::Add(_) | Operation::AddToField { .. } | Operation::SetFlag(_)
-        ) {
-            self.check_right(known, key, Right::Read)?;
-        }
-        self.check_right(known, key, Right::Write)
     }
 
     /// The status for a request that began, and for which so many replicas had to answer.
@@ -314,39 +297,12 @@ impl Open {
         match failure {
             Failure::Timeout => too_few(&self.name, needed, self.all),
             Failure::Stopped => errors::keyspace_left(),
+            &Failure::MissingWrite { actor, needed, applied } => {
+                let keyspace = self.name.clone();
+                failure::of_missing_write(&pb::MissingWrite { keyspace, actor, needed, applied })
+            }
             other => errors::failed(other),
         }
-    }
-
-    fn check_version(&self, if_version: Option<String>) -> Result<(), Status> {
-        match if_version {
-            None => Ok(()),
-            Some(_) => Err(lacks(
-                &self.name,
-                "versions",
-                "leave if_version out, or use a strong keyspace for writes with conditions",
-            )),
-        }
-    }
-
-    fn check_staleness(&self, max_staleness_ms: Option<u64>) -> Result<(), Status> {
-        match max_staleness_ms {
-            None => Ok(()),
-            Some(_) => Err(lacks(
-                &self.name,
-                "bound for the age of its answers",
-                "leave max_staleness_ms out, and compare more replicas with read_replicas",
-            )),
-        }
-    }
-
-    fn check_size(&self, request: &impl Message) -> Result<(), Status> {
-        let fits = request.encoded_len() <= self.service.limits.max_request_bytes;
-        if fits { Ok(()) } else { Err(errors::request_too_large()) }
-    }
-
-    fn check_right(&self, known: &Known, key: &Bytes, right: Right) -> Result<(), Status> {
-        self.service.may_touch_eventual(known, self.id, Span::key(key), right)
     }
 
     /// The number of replicas that a request asks for; the usual one if it asks for 0.
@@ -359,6 +315,7 @@ impl Open {
     }
 
     fn served(&self, level: Level, replicas: u32) -> pb::Served {
+        let level = if self.is_causal() { Level::Causal } else { level };
         let (level, all_replicas) = (level.into(), self.all);
         pb::Served { level, replicas, all_replicas, ..pb::Served::default() }
     }
@@ -441,6 +398,6 @@ impl Data for EventualData {
         &self,
         _request: Request<pb::DataWatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        Err(lacks(&self.0.name, "watches", "use a strong keyspace, or Scan from time to time"))
+        Err(self.0.lacks("watches", "use a strong keyspace, or Scan from time to time"))
     }
 }

@@ -5,13 +5,6 @@ use quorate_host::eventual::{MAX_SIBLINGS, Refusal, SerialOperation};
 use quorate_wire::failure::REFUSED_BY_KEY;
 use tonic::Status;
 
-/// What an eventual keyspace does not offer, and what to use instead.
-pub fn lacks(keyspace: &str, what: &str, instead: &str) -> Status {
-    Status::failed_precondition(format!(
-        "quorate: keyspace {keyspace:?} is eventual and has no {what}: {instead}"
-    ))
-}
-
 /// What a strong keyspace does not offer, and what to use instead.
 pub fn only_in_eventual(what: &str, instead: &str) -> Status {
     Status::failed_precondition(format!(

@@ -1,13 +1,11 @@
-//! `Data/Scan` in an eventual keyspace: visits the keys of this member's replica in the order of their hashes.
+//! `Data/Scan` in an eventual or a causal keyspace: visits the keys of this member's replica in the order of their hashes.
 //!
 //! Keys never change their places in this order, so any replica can continue a scan.
 
 use super::Open;
 use super::convert::item;
-use super::refusals::lacks;
 use crate::access::caller::Known;
 use crate::data::convert::key_range;
-use crate::data::served::check_level;
 use crate::data::{Answers, outcome};
 use crate::errors;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -85,9 +83,9 @@ pub async fn open(
 ) -> Result<Answers<DataScanResponse>, Status> {
     let DataScanRequest { keys, limit, continuation, keys_only, level, max_staleness_ms } = request;
     let range = key_range(keys)?;
-    if matches!(check_level(level)?, Level::Quorum | Level::Linearizable) {
+    if matches!(open.check_level(level)?, Level::Quorum | Level::Linearizable) {
         let instead = "leave the level out, and read single keys with Get";
-        return Err(lacks(&open.name, "scans that compare replicas", instead));
+        return Err(open.lacks("scans that compare replicas", instead));
     }
     open.check_staleness(max_staleness_ms)?;
     let place = match continuation.is_empty() {
@@ -99,6 +97,11 @@ pub async fn open(
         false => Place::read(continuation, open.id).ok_or_else(errors::wrong_continuation)?,
     };
     let wanted = if limit == 0 { u64::MAX } else { limit };
+    // The caller's rights come first, so that nobody else makes this member wait.
+    open.service.may_touch_eventual(&known, open.id, (&range).into(), Right::Read)?;
+    let replica =
+        open.replica.clone().pinned().await.map_err(|failure| open.failed(&failure, 1))?;
+    let open = Arc::new(Open { replica, ..Open::clone(&open) });
     let mut scan = Scan { open, known, range, keys_only, place, wanted };
     let mut response = Ok(scan.next().await?);
     scan.known = scan.known.unpinned();
@@ -131,7 +134,9 @@ impl Scan {
         }
         let continuation = if is_end { Bytes::new() } else { self.place.write(keyspace) };
         let served = Some(self.open.served(Level::Local, 1));
-        Ok(DataScanResponse { served, items, continuation })
+        let token = |session| crate::session::token(&self.open.service, session);
+        let session = self.open.replica.session().map(token).unwrap_or_default();
+        Ok(DataScanResponse { served, items, continuation, session })
     }
 
     /// Visits some keys, and returns whether these were the last ones.
@@ -155,7 +160,7 @@ impl Scan {
             }
         };
         let next = open.replica.scan(from.hash.into(), STEP, now, visit).await;
-        let next = next.map_err(|failure| errors::failed(&failure))?;
+        let next = next.map_err(|failure| open.failed(&failure, 1))?;
         if !is_full {
             *place = Place { hash: next as u32, last: Bytes::new() };
         }

@@ -1,7 +1,8 @@
 //! Linearizable requests: those for the serial keys of an eventual keyspace.
 
-use super::refusals::{forgotten, lacks, refused};
-use super::{FLAGS_AND_IDS, Open, convert};
+use super::checks::FLAGS_AND_IDS;
+use super::refusals::{forgotten, refused};
+use super::{Open, convert};
 use crate::access::caller::Known;
 use crate::data::convert::checked_key;
 use crate::errors;
@@ -37,7 +38,7 @@ impl Open {
         let failed = |_| Status::internal("quorate: the system has no random numbers");
         SystemRandom::new().fill(&mut client).map_err(failed)?;
         let (client, sequence) = (u64::from_le_bytes(client), time_of_day().as_micros() as u64);
-        let is_known = self.service.host.level() >= FLAGS_AND_IDS;
+        let is_known = self.service.host.level() >= FLAGS_AND_IDS && !self.is_causal();
         Ok(is_known.then_some(pb::OperationId { client, sequence }))
     }
 
@@ -139,9 +140,12 @@ impl Open {
         request: pb::DataTransactRequest,
     ) -> Result<pb::DataTransactResponse, Status> {
         let pb::DataTransactRequest { conditions, operations, operation_id, .. } = request;
+        if self.is_causal() {
+            let instead = "use a strong keyspace, or a serial key of an eventual one";
+            return Err(self.lacks("transactions and no conditions", instead));
+        }
         let several = || {
-            lacks(
-                &self.name,
+            self.lacks(
                 "transactions over several keys",
                 "use one condition and one operation on one key, or a strong keyspace",
             )
@@ -219,7 +223,7 @@ impl Open {
                 Ok((update.key, convert::operation(update.change)?))
             }
             operation::Kind::Get(_) => {
-                Err(lacks(&self.name, "reads in transactions", "use Get with LEVEL_LINEARIZABLE"))
+                Err(self.lacks("reads in transactions", "use Get with LEVEL_LINEARIZABLE"))
             }
         }
     }
@@ -241,13 +245,10 @@ impl Open {
                 let put = Operation::Put { text, expiry, only_if, returns_old };
                 Ok(SerialOperation::Update(put))
             }
-            (Some(Expected::Exists(true)), _) => Err(lacks(
-                &self.name,
-                "such a condition",
-                "exists = true works with Put: use the expected value",
-            )),
+            (Some(Expected::Exists(true)), _) => Err(self
+                .lacks("such a condition", "exists = true works with Put: use the expected value")),
             (Some(Expected::Version(_)), _) => {
-                Err(lacks(&self.name, "versions", "use the expected value, or exists"))
+                Err(self.lacks("versions", "use the expected value, or exists"))
             }
             (None, _) => Err(errors::empty_condition()),
         }

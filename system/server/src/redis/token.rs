@@ -1,0 +1,53 @@
+//! The command `SESSION`, which moves a session token into and out of a connection.
+
+use crate::errors::short;
+use crate::service::Service;
+use crate::session::checked_wait;
+use bytes::Bytes;
+use quorate_causal::{Guarantees, SessionError, SessionToken};
+use quorate_host::SharedSession;
+
+/// The session with which a connection begins.
+pub fn new_session(service: &Service) -> SharedSession {
+    SharedSession::new(service.host.history_id())
+}
+
+/// Carries out `SESSION [token] [GUARANTEES names] [WAIT milliseconds]`, and returns the new session of the connection.
+///
+/// # Errors
+/// The reply. The session is unchanged then.
+pub fn continued(
+    service: &Service,
+    session: &SharedSession,
+    arguments: &[Bytes],
+) -> Result<SharedSession, String> {
+    let refused = |error: SessionError| format!("ERR {error}");
+    let (own, mut wait) = (session.lock().clone(), session.wait);
+    let (mut token, mut guarantees) = (own.token().clone(), own.guarantees);
+    let (given, options) = arguments.split_at(arguments.len() % 2);
+    if let Some(given) = given.first() {
+        let given: SessionToken = String::from_utf8_lossy(given).parse().map_err(refused)?;
+        match given == SessionToken::default() {
+            true => token = given,
+            false => token.merge(&given).map_err(refused)?,
+        }
+    }
+    for option in options.chunks(2) {
+        let value = String::from_utf8_lossy(&option[1]);
+        match &option[0].to_ascii_uppercase()[..] {
+            b"GUARANTEES" => guarantees = value.parse::<Guarantees>().map_err(refused)?,
+            b"WAIT" => wait = checked_wait("WAIT", &value).map_err(|why| format!("ERR {why}"))?,
+            _ => {
+                return Err(format!(
+                    "ERR {} is no option: use SESSION [token] [GUARANTEES names] [WAIT milliseconds]",
+                    short(&option[0])
+                ));
+            }
+        }
+    }
+    let mut session =
+        SharedSession::resume(service.host.history_id(), &token, guarantees).map_err(refused)?;
+    session.wait = wait;
+    service.host.shorten(&session);
+    Ok(session)
+}
