@@ -136,7 +136,13 @@ impl ClusterService {
     /// Refuses the removal of a member that may have the only reachable copy of an acknowledged write. An operator gives such writes up by setting the weight
     /// of a member that is down to 0.
     fn check_partitions(&self, id: NodeId) -> Result<(), Status> {
-        let (view, up) = (self.0.view(), crate::keyspace::placement::connected(&self.0));
+        let (view, mut up) = (self.0.view(), crate::keyspace::placement::connected(&self.0));
+        // The connections to a machine that has lost its power or its network stay open for a long time.
+        for (member, suspicion) in self.0.host.suspicions() {
+            if suspicion.is_some_and(|it| it.health == quorate_host::Health::Dead) {
+                up.remove(&member.id.0);
+            }
+        }
         let runs = up.contains(&id.0);
         if !runs && view.keyspaces().member_place(id.0).weight == 0 {
             return Ok(());

@@ -112,13 +112,13 @@ impl Sessions {
         now: Instant,
     ) -> Question {
         self.last_id += 1;
-        let (id, acks) = (self.last_id, if dice.below(4) == 0 { 2 } else { 1 });
+        let (id, acks) = (self.last_id, if dice.below(12) == 0 { 2 } else { 1 });
         let update = |operation| Ask::Update { operation, answers: 1, acks };
         let register = REGISTERS[dice.below(REGISTERS.len() as u64) as usize];
         let churned = CHURNED[dice.below(CHURNED.len() as u64) as usize];
         let soon = ORIGIN + now.since(Instant(0)) + Duration::from_millis(200);
-        let (key, ask) = match if only_reads { 0 } else { dice.below(20) } {
-            0..9 => (register, Ask::Read { answers: 1 }),
+        let (key, ask) = match if only_reads { 0 } else { dice.below(45) } {
+            0..9 | 20.. => (register, Ask::Read { answers: 1 }),
             9..14 => (register, update(put(&id.to_string()))),
             14..16 => (COUNTER, update(Operation::Add(1))),
             16 => (churned, update(put(&id.to_string()))),
@@ -142,7 +142,7 @@ impl Sessions {
         let question = Question { id, key: Bytes::from_static(key.as_bytes()), ask };
         client.call =
             Some(Call { keyspace, question: question.clone(), recorded, ends: now + PATIENCE });
-        let wait = Duration::from_millis(if dice.below(4) == 0 { 0 } else { 300 });
+        let wait = Duration::from_millis(if dice.below(2) == 0 { 0 } else { 250 });
         Question { ask: question.ask.in_session(&client.session, wait), ..question }
     }
 

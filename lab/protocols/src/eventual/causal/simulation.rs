@@ -21,6 +21,8 @@ type World = PlainWorld<CausalKeyspaceLab>;
 
 /// The client that plays group 0 and the operator.
 const OPERATOR: u64 = u64::MAX;
+/// The most requests that a client makes at one moment, as long as they are answered at once.
+const BURST: usize = 12;
 
 /// The clients, the catalogues, and what the checks need.
 pub struct Load {
@@ -46,7 +48,7 @@ fn disturb(world: &mut World) {
     let (id, has_faults) =
         (NodeId(1 + world.dice.below(world.plan.nodes)), !world.plan.schedule.is_empty());
     let may_be_lost = has_faults && world.plan.seed % 4 == 3 && !world.is_up(id);
-    match world.dice.below(400) {
+    match world.dice.below(150) {
         at @ 0..8 => world.load.operators[at as usize % 2].reshape(&mut world.dice),
         8..16 if has_faults => {
             world.load.lags[id.0 as usize - 1] =
@@ -66,7 +68,7 @@ fn disturb(world: &mut World) {
 
 /// Begins moves, and tells the members the catalogues.
 fn operate(world: &mut World) {
-    world.plan_client(OPERATOR, Duration::from_millis(20));
+    world.plan_client(OPERATOR, Duration::from_millis(60));
     if world.peace.is_none() {
         disturb(world);
     }
@@ -78,7 +80,7 @@ fn operate(world: &mut World) {
                 world.feed(id, Input::Request((keyspace, MemberRequest::Catalogue(catalogue))));
             }
         }
-        if world.dice.below(8) == 0
+        if world.dice.below(3) == 0
             && let Some(change) = world.load.operators[keyspace].next_move(&up)
         {
             world.note(None, &format!("keyspace {keyspace}: {change:?}"));
@@ -206,16 +208,20 @@ impl Workload for CausalKeyspaceLab {
         if !std::mem::replace(&mut world.load.has_operator, true) {
             operate(world);
         }
-        let pause = world.dice.between(1, 20);
+        let pause = world.dice.between(1, 8);
         world.plan_client(client, Duration::from_millis(pause));
-        if world.load.sessions.waits(client, world.now) || world.load.served.contains(&client) {
-            return;
-        }
         if world.dice.below(3) == 0 {
             world.load.homes[client as usize] = NodeId(1 + world.dice.below(world.plan.nodes));
         }
-        let (home, keyspace) = (world.load.homes[client as usize], world.dice.below(2) as usize);
-        if world.is_up(home) && !world.is_paused(home) {
+        // Reads in a row at one member show whether its state has an effect without its cause.
+        let home = world.load.homes[client as usize];
+        for _ in 0..BURST {
+            let is_busy =
+                world.load.sessions.waits(client, world.now) || world.load.served.contains(&client);
+            if is_busy || !world.is_up(home) || world.is_paused(home) {
+                return;
+            }
+            let keyspace = world.dice.below(2) as usize;
             ask(world, client, (home, keyspace));
         }
     }
