@@ -375,6 +375,7 @@ impl<E: Engine> Applier<E> {
             Action::Guard(change) => self.change_guard(change),
             Action::Keyspace(change) => self.change_keyspaces(change),
             Action::Ids(change) => self.change_ids(change),
+            Action::HistoryId(id) => Ok(self.choose_history_id(*id)?),
             Action::Downgrade(change) => self.change_downgrade(change.as_ref()),
         }
     }
@@ -445,6 +446,7 @@ impl<E: Engine> Applier<E> {
             | Action::Member(_)
             | Action::Auth(_)
             | Action::Downgrade(_)
+            | Action::HistoryId(_)
             | Action::AuditCheckpoint { .. } => (false, false),
             Action::Keyspace(change) => (false, matches!(change, KeyspaceChange::Create { .. })),
             Action::LeaseGrant { .. } => (true, true),

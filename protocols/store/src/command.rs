@@ -71,6 +71,8 @@ pub enum Action {
     Keyspace(KeyspaceChange),
     /// Changes the layout or the worker numbers of unique ids.
     Ids(crate::IdsChange),
+    /// Proposes the history id of a restored cluster. Only the first proposal after a restore has an effect.
+    HistoryId(u64),
     /// Begins a downgrade to an older build; `None` ends the current one.
     Downgrade(Option<Downgrade>),
     /// Reports the progress of a member's audit log. It does not change the state.
@@ -325,6 +327,7 @@ pub enum Answer {
     },
     AuditCheckpoint,
     Downgrade,
+    HistoryId,
     /// The changed keyspace, or the deleted one.
     Keyspace(Box<Keyspace>),
     /// The lease of a worker number; `None` after a change of the layout.

@@ -238,6 +238,7 @@ impl<E: Engine> Applier<E> {
             | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
+            | Action::HistoryId(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

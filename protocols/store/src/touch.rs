@@ -89,6 +89,7 @@ pub fn visit<'a, E>(
         | Action::Auth(_)
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::HistoryId(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
     }

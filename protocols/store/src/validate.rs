@@ -141,6 +141,7 @@ pub fn check(action: &Action, max_ops: usize) -> Result<(), ValidationError> {
         | Action::Auth(_)
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::HistoryId(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
         Action::Guard(GuardChange::Set { lock, .. }) if lock.is_empty() => {
@@ -251,6 +252,7 @@ pub fn cost(action: &Action) -> u64 {
         | Action::Auth(_)
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::HistoryId(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => 0,
     }

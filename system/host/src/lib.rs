@@ -45,6 +45,7 @@ mod group;
 pub mod half_open;
 mod heartbeats;
 mod history_cache;
+mod history_id;
 mod identify;
 mod inbox;
 mod keyspace;
@@ -117,6 +118,7 @@ pub struct Host {
 /// What all keyspaces of a member share.
 struct Member {
     cluster_id: u64,
+    history: history_id::History,
     id: NodeId,
     identity: peers::Identity,
     members: Vec<MemberInfo>,
@@ -183,11 +185,6 @@ impl Member {
 impl Host {
     /// The cluster's id.
     pub fn cluster_id(&self) -> u64 {
-        self.member.cluster_id
-    }
-
-    /// Identifies the history of this cluster's data. Positions and session tokens of another history mean nothing here.
-    pub fn history_id(&self) -> u64 {
         self.member.cluster_id
     }
 

@@ -10,7 +10,8 @@
 //!
 //! The cluster, its members and their directories get new ids, so that no old member takes the new members
 //! for its peers. The cluster's id depends on the restored state, so that members restored from different
-//! backups never form a cluster.
+//! backups never form a cluster. Two equal restores give the same ids, so the running members also choose a
+//! random [history id](crate::Host::history_id).
 //!
 //! The directory is built under the name `DIR.restoring` and renamed to `DIR` when it is complete and
 //! durable. A failure removes the unfinished directory. After a power failure it stays under its temporary
@@ -302,6 +303,7 @@ fn fill_default(
     let is_lost = |old: &&Keyspace| !catalogue.iter().any(|keyspace| keyspace.name == old.name);
     let left_out = applier.keyspaces().all().filter(is_lost).map(|old| old.name.clone()).collect();
     applier.restore_keyspaces(catalogue).map_err(say)?;
+    applier.begin_new_history().map_err(say)?;
     Ok((settle(applier)?, left_out))
 }
 

@@ -264,6 +264,7 @@ fn run<D: Disk>(
     let (bulk, threads) = Default::default();
     let member = Arc::new(Member {
         cluster_id: identity.cluster,
+        history: Default::default(),
         id: identity.id,
         config: node_config(&options, identity.id),
         identity,

@@ -214,6 +214,7 @@ impl Stats {
             | Answer::Guard
             | Answer::Auth
             | Answer::Authenticate { .. }
+            | Answer::HistoryId
             | Answer::AuditCheckpoint
             | Answer::Downgrade
             | Answer::Ids(_)

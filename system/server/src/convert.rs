@@ -248,6 +248,7 @@ impl TxnHeaders {
             | Answer::Downgrade
             | Answer::Ids(_)
             | Answer::Keyspace(_)
+            | Answer::HistoryId
             | Answer::AuditCheckpoint => unreachable!("a transaction holds no such operation"),
         };
         pb::ResponseOp { response: Some(response) }
@@ -273,6 +274,7 @@ fn changes(answer: &Answer) -> bool {
         | Answer::Downgrade
         | Answer::Ids(_)
         | Answer::Keyspace(_)
+        | Answer::HistoryId
         | Answer::AuditCheckpoint => false,
     }
 }

@@ -38,7 +38,7 @@ impl Router {
         if !has_session {
             return self.serve(target, request).await;
         }
-        let session = match session::of_call(service, request.headers()) {
+        let session = match session::of_call(service, request.headers()).await {
             Ok(session) => session,
             Err(refusal) => return not_applied(&refusal),
         };

@@ -1,6 +1,6 @@
 //! Sessions of `quorate.v1.Data`: reads the token from the metadata of a call, and puts the new token into the metadata of the response.
 
-use crate::errors::short;
+use crate::errors::{self, short};
 use crate::service::Service;
 use http::{HeaderMap, HeaderValue, Response};
 use quorate_causal::{SessionError, SessionToken};
@@ -13,8 +13,8 @@ use tonic::Status;
 /// The session that the metadata of a call describes. Without a token the session is new.
 ///
 /// # Errors
-/// The token, the guarantees or the time to wait are invalid.
-pub fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, Status> {
+/// The token, the guarantees or the time to wait are invalid, or this member cannot learn the history id.
+pub async fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, Status> {
     let text = |name| headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
     let mut token = SessionToken::default();
     // A client that continues several sessions sends all their tokens.
@@ -25,7 +25,8 @@ pub fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, 
     }
     let guarantees = text(GUARANTEES_METADATA).map(|names| names.parse()).transpose();
     let guarantees = guarantees.map_err(refused)?.unwrap_or_default();
-    let history = service.host.history_id();
+    let history = service.host.agreed_history_id().await;
+    let history = history.map_err(|failure| errors::failed(&failure))?;
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
     if let Some(wait) = text(SESSION_WAIT_METADATA) {
         session.wait = checked_wait(wait)?;

@@ -113,6 +113,7 @@ fn size_hint(action: &Action) -> usize {
         | Action::Alarm { .. }
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::HistoryId(_)
         | Action::Member(_) => 0,
         Action::Keyspace(_) => 128,
         Action::Guard(GuardChange::Set { prefix, lock }) => prefix.len() + lock.len(),
@@ -186,14 +187,22 @@ fn put_action(out: &mut BytesMut, action: &Action) {
             crate::command_keyspace::put_change(out, change);
         }
         Action::Ids(change) => put_ids(out, change),
-        Action::Downgrade(None) => out.put_u8(18),
-        Action::Downgrade(Some(Downgrade { level, version })) => {
-            out.put_u8(19);
-            put_u64(out, u64::from(*level));
-            put_bytes(out, version);
-        }
+        Action::HistoryId(id) => put_history_id(out, *id),
+        Action::Downgrade(change) => put_downgrade(out, change.as_ref()),
         Action::Guard(change) => put_guard(out, change),
     }
+}
+
+fn put_history_id(out: &mut BytesMut, id: u64) {
+    out.put_u8(30);
+    put_u64(out, id);
+}
+
+fn put_downgrade(out: &mut BytesMut, change: Option<&Downgrade>) {
+    let Some(Downgrade { level, version }) = change else { return out.put_u8(18) };
+    out.put_u8(19);
+    put_u64(out, u64::from(*level));
+    put_bytes(out, version);
 }
 
 fn put_guard(out: &mut BytesMut, change: &GuardChange) {
@@ -263,6 +272,7 @@ fn get_action(input: &mut Bytes) -> Read<Action> {
         21 => IdsChange::decode(&get_bytes(input, "change of ids")?)
             .map(Action::Ids)
             .ok_or(Malformed { what: "change of ids" })?,
+        30 => Action::HistoryId(get_u64(input, "history id")?),
         18 => Action::Downgrade(None),
         19 => {
             let level = get_u64(input, "downgrade level")?;
@@ -414,6 +424,13 @@ mod tests {
         let put = Put { key: Bytes::from_static(b"k"), ..Put::default() };
         let payload = encode(&Command::new(id, Action::Put(put)));
         assert_eq!(&payload[..], [0x10, 1, 2, 2, 1, 0, 1, b'k', 0, 0]);
+    }
+
+    #[test]
+    fn the_proposal_of_a_history_id_has_a_fixed_format() {
+        let command = Command::new(OpId { origin: 1, seq: 2, floor: 2 }, Action::HistoryId(7));
+        assert_eq!(&encode(&command)[..], [0x10, 1, 2, 2, 30, 7]);
+        assert_eq!(decode(&encode(&command)), Ok(command));
     }
 
     #[test]

@@ -74,6 +74,7 @@ fn answer(answer: &Answer) -> String {
         | Answer::Downgrade
         | Answer::Ids(_)
         | Answer::Keyspace(_)
+        | Answer::HistoryId
         | Answer::AuditCheckpoint => String::new(),
         Answer::Authenticate { token, revision } => {
             let token = token.as_ref().map_or("no token".into(), text);

@@ -231,6 +231,7 @@ impl StoreModel {
             | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
+            | Action::HistoryId(_)
             | Action::AuditCheckpoint { .. } => true,
             Action::Keyspace(KeyspaceChange::Adopt { .. }) => true,
             Action::Keyspace(change) => self.keyspaces.change(change),

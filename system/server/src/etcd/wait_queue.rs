@@ -189,6 +189,7 @@ pub async fn run(service: &Service, caller: &Caller, txn: Txn) -> Result<TxnOutc
                 | Answer::Downgrade
                 | Answer::Ids(_)
                 | Answer::Keyspace(_)
+                | Answer::HistoryId
                 | Answer::AuditCheckpoint => None,
             });
             Ok(TxnOutcome { succeeded, ranges: pairs.collect(), revision })

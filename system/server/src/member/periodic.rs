@@ -50,6 +50,8 @@ pub async fn run(
         let mut has_place = *place == MemberPlaceChange::default();
         loop {
             ticks.tick().await;
+            // After a failure, the next round proposes again.
+            let _ = service.host.choose_history_id().await;
             service.host.publish_itself().await;
             has_place = has_place || placement::publish(service, place).await;
         }

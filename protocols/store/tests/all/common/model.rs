@@ -126,6 +126,7 @@ impl Model {
             Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
+            | Action::HistoryId(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {
                 panic!("users and roles have a model of their own: auth.rs")
