@@ -8,7 +8,7 @@ use crate::monitor::Report;
 use crate::record::*;
 use bytes::Bytes;
 use quorate_base::mutant;
-use quorate_store::Draft;
+use quorate_store::{Draft, KeyRange};
 
 fn read<T: Record>(draft: &mut Draft<'_>, key: Bytes) -> Result<Option<Stored<T>>, Error> {
     Ok(draft.get(key)?.and_then(|pair| T::decode(&pair)))
@@ -120,9 +120,20 @@ pub fn register(
     })
 }
 
-/// Deletes a check. Returns whether it existed.
+/// Deletes a key that holds no valid record. Returns whether it existed.
+fn delete_damaged(draft: &mut Draft<'_>, key: Bytes) -> Result<bool, Error> {
+    let exists = draft.get(key.clone())?.is_some() && !mutant!(DISCOVERY_885_DAMAGED_RECORD_STAYS);
+    if exists {
+        draft.delete(key);
+    }
+    Ok(exists)
+}
+
+/// Deletes a check, even a damaged one. Returns whether it existed.
 pub fn delete_check(draft: &mut Draft<'_>, node: &str, id: &str) -> Result<bool, Error> {
-    let Some(old) = check(draft, node, id)? else { return Ok(false) };
+    let Some(old) = check(draft, node, id)? else {
+        return delete_damaged(draft, keys::check(node, id));
+    };
     draft.delete(old.key());
     if let Some(mut owner) = instance(draft, node, &old.instance)? {
         owner.record.checks.remove(id);
@@ -131,9 +142,19 @@ pub fn delete_check(draft: &mut Draft<'_>, node: &str, id: &str) -> Result<bool,
     Ok(true)
 }
 
-/// Deletes an instance with its checks. Returns whether it existed.
+/// Deletes an instance with its checks, even a damaged one. Returns whether it existed.
 pub fn delete_instance(draft: &mut Draft<'_>, node: &str, id: &str) -> Result<bool, Error> {
-    let Some(old) = instance(draft, node, id)? else { return Ok(false) };
+    let Some(old) = instance(draft, node, id)? else {
+        if !delete_damaged(draft, keys::instance(node, id))? {
+            return Ok(false);
+        }
+        // The list of the checks is lost, so each check tells its instance.
+        let checks = draft.peek(&KeyRange::prefix(keys::check(node, "")))?;
+        for check in checks.iter().filter_map(Check::decode).filter(|check| check.instance == id) {
+            draft.delete(check.key());
+        }
+        return Ok(true);
+    };
     draft.delete(old.key());
     old.checks.iter().for_each(|id| draft.delete(keys::check(node, id)));
     if old.lease != 0 && !mutant!(DISCOVERY_801_DEREGISTRATION_IS_VANISHING) {
@@ -142,9 +163,9 @@ pub fn delete_instance(draft: &mut Draft<'_>, node: &str, id: &str) -> Result<bo
     Ok(true)
 }
 
-/// Deletes a node with its instances and checks. Returns whether it existed.
+/// Deletes a node with its instances and checks, even a damaged one. Returns whether it existed.
 pub fn delete_node(draft: &mut Draft<'_>, name: &str) -> Result<bool, Error> {
-    if node(draft, name)?.is_none() {
+    if draft.get(keys::node(name))?.is_none() {
         return Ok(false);
     }
     for pair in draft.range(&keys::of_node(name))? {

@@ -14,4 +14,5 @@ quorate_base::mutants! {
     DISCOVERY_810_OLD_PROBE_COUNTS = 810, "B", "killed", "The result of a probe counts although a newer probe has started.";
     DISCOVERY_811_UP_BEFORE_CHECKS = 811, "B", "killed", "A member marks itself as up before it has run its checks again.";
     DISCOVERY_812_MAPPED_ADDRESS_PASSES = 812, "B", "policy", "An IPv4 address in the form of an IPv6 address is not judged as IPv4.";
+    DISCOVERY_885_DAMAGED_RECORD_STAYS = 885, "B", "damaged", "An instance whose record is damaged cannot be deregistered.";
 }

@@ -55,7 +55,8 @@ impl<'a> Fields<'a> {
         let Some(value) = self.get(name) else { return Ok(T::default()) };
         T::deserialize(value).map_err(|error| {
             let error = error.to_string();
-            wrong(name, value, error.rsplit_once("expected ").map_or(&error, |(_, what)| what))
+            let expected = error.rsplit_once("expected ").map_or(&*error, |(_, what)| what);
+            wrong(name, value, in_json_terms(expected))
         })
     }
 
@@ -96,4 +97,16 @@ impl<'a> Fields<'a> {
 fn wrong(name: &str, value: &Value, expected: &str) -> Error {
     let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     Error::invalid(format!("{name} is {}: expected {expected}", quoted(&value)))
+}
+
+/// Replaces the parser's name of a type by what a client must send.
+fn in_json_terms(expected: &str) -> &str {
+    match expected {
+        "u16" => "a whole number from 0 to 65535",
+        "u32" => "a whole number from 0 to 4294967295",
+        "u64" => "a whole number from 0 to 18446744073709551615",
+        "a sequence" => "a list",
+        "a map" => "an object",
+        other => other,
+    }
 }

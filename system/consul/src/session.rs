@@ -13,6 +13,7 @@ use quorate_discovery::{MEMBER_CHECK, Status, catalogue};
 use quorate_store::{Draft, KeyRange, KeyValue};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const DEFAULT_LOCK_DELAY: Duration = Duration::from_secs(15);
@@ -199,9 +200,34 @@ fn held_by(id: &str) -> String {
     format!("{HELD}{id}/")
 }
 
+/// Reads a session in order to end it. If its record is damaged or deleted and other keys remain, the session has the default settings.
+pub fn remains(draft: &mut Draft<'_>, id: &str) -> Result<Option<Session>> {
+    let pair = draft.get(stored_key(id))?;
+    let session = pair.as_ref().and_then(Session::decode);
+    if session.is_some() || !is_id(id) {
+        return Ok(session);
+    }
+    let held = KeyRange::prefix(held_by(id));
+    let is_left = pair.is_some() || is_valid(draft, id)? || !draft.peek(&held)?.is_empty();
+    let lock_delay_ms = DEFAULT_LOCK_DELAY.as_millis() as u64;
+    Ok(is_left.then(|| Session { id: id.to_owned(), lock_delay_ms, ..Session::default() }))
+}
+
+/// The ids of the sessions whose records are damaged or deleted.
+pub fn damaged(draft: &Draft<'_>) -> Result<BTreeSet<String>> {
+    let records = draft.peek(&KeyRange::prefix(SESSION))?;
+    let mut ids: BTreeSet<_> = records.iter().map(|pair| keys::name_of(pair, SESSION)).collect();
+    ids.extend(draft.peek(&KeyRange::prefix(VALID))?.iter().map(|pair| keys::name_of(pair, VALID)));
+    for session in records.iter().filter_map(Session::decode) {
+        ids.remove(&session.id);
+    }
+    ids.retain(|id| is_id(id));
+    Ok(ids)
+}
+
 /// Makes a session invalid. Returns the session if it holds locks: [`release`] must follow. Otherwise the session is deleted.
 pub fn invalidate(draft: &mut Draft<'_>, id: &str) -> Result<Option<Session>> {
-    let Some(session) = get(draft, id)? else { return Ok(None) };
+    let Some(session) = remains(draft, id)? else { return Ok(None) };
     if is_valid(draft, id)? {
         draft.delete(format!("{VALID}{id}"));
     }
@@ -217,7 +243,7 @@ pub fn invalidate(draft: &mut Draft<'_>, id: &str) -> Result<Option<Session>> {
 /// Frees locks of an invalid session. They cannot be acquired until `delay_lease` ends, unless that is 0. Returns true when no
 /// lock is left and the session is deleted.
 pub fn release(draft: &mut Draft<'_>, id: &str, delay_lease: i64) -> Result<bool> {
-    let Some(session) = get(draft, id)? else { return Ok(true) };
+    let Some(session) = remains(draft, id)? else { return Ok(true) };
     let (prefix, mut bytes) = (held_by(id), 0);
     for held in draft.peek(&KeyRange::prefix(prefix.clone()))? {
         if bytes > RELEASE_BYTES {

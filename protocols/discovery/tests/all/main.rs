@@ -19,7 +19,8 @@ mod world;
 type Law = fn(u64) -> Result<(), String>;
 
 /// The laws, by the property that a mutant names.
-const LAWS: [(&str, Law); 6] = [
+const LAWS: [(&str, Law); 7] = [
+    ("damaged", records::a_damaged_instance_is_deleted_with_its_checks),
     ("index", index::results_and_revisions_match_a_naive_model),
     ("killed", checks::a_killed_instance_never_comes_back),
     ("quiet", checks::only_changes_are_written),

@@ -46,6 +46,18 @@ fn damaged_values_count_as_absent_and_can_be_replaced() {
     }
 }
 
+pub fn a_damaged_instance_is_deleted_with_its_checks(seed: u64) -> Result<(), String> {
+    let mut world = World::new(Protection::default());
+    world.register("b", probed(), 0);
+    let before = world.pairs();
+    world.register("a", probed(), 0);
+    let (key, value) = (keys::instance("n1", "a"), seed.to_string().into());
+    world.apply(Action::Put(Put { key, value, ..Put::default() }));
+    let deleted = world.change(|draft| catalogue::delete_instance(draft, "n1", "a")).unwrap();
+    ensure!(deleted && world.pairs() == before, "{:?} are left", world.pairs());
+    Ok(())
+}
+
 #[test]
 fn a_check_that_is_added_during_a_deregistration_is_not_left_over() {
     let mut world = World::new(Protection::default());

@@ -27,6 +27,21 @@ fn expressions_select_what_they_say() {
 }
 
 #[test]
+fn classes_of_characters_are_ascii() {
+    for (pattern, text, expected) in [
+        (r"^\w{1,63}-\d{1,63}$", "web_a-12", true),
+        (r"\w", "é", false),
+        (r"\d", "٣", false),
+        (r"^\W\D$", "é٣", true),
+        (r"^[\w.]+$", "a.b", true),
+        (r"^\\w$", r"\w", true),
+    ] {
+        let filter = Filter::parse(&format!("Node matches `{pattern}`")).unwrap();
+        assert_eq!(filter.matches(&json!({"Node": text})), Ok(expected), "{pattern}");
+    }
+}
+
+#[test]
 fn mistakes_are_named() {
     for (text, part) in [
         ("Node ==", "at its end: expected a selector or a value"),

@@ -189,3 +189,27 @@ fn a_session_whose_lease_ended_gets_no_lock_and_frees_large_ones_in_steps() {
     let next = store.plain_session(2);
     KEYS.iter().for_each(|key| assert_eq!(acquire(&mut store, key, &next), Ok(true)));
 }
+
+#[test]
+fn sessions_without_a_valid_record_are_found_and_ended() {
+    let mut store = Store::new();
+    let [whole, overwritten, deleted] = [1, 2, 3].map(|number| store.plain_session(number));
+    let damage = |draft: &mut Draft<'_>| {
+        kv::put(draft, "a", "".into(), 0, &Mode::Acquire(overwritten.clone()))?;
+        draft.put(session::stored_key(&overwritten), "damaged", 0);
+        draft.delete(session::stored_key(&deleted));
+        Ok(())
+    };
+    store.run(damage).unwrap();
+    let damaged = store.run(|draft| session::damaged(draft)).unwrap();
+    assert_eq!(damaged, [overwritten, deleted].into());
+    for id in &damaged {
+        store.run(|draft| session::invalidate(draft, id)).unwrap();
+        assert_eq!(store.run(|draft| session::release(draft, id, 0)), Ok(true));
+    }
+    assert_eq!(store.run(|draft| session::damaged(draft)), Ok([].into()));
+    assert_eq!(
+        store.run(|draft| kv::put(draft, "a", "".into(), 0, &Mode::Acquire(whole))),
+        Ok(true)
+    );
+}

@@ -39,7 +39,7 @@ fn options(service: &Service) -> ConsulOptions {
     options
 }
 
-/// Makes this member a node with the service `consul`, once for each run of the process.
+/// Makes this member a node with the service `consul`: once for each run of the process, and again after a client has deleted them.
 pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
     let register = async || {
         service.join_catalogue().await?;
@@ -72,11 +72,20 @@ pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
         };
         service.change_catalogue(&service.host.myself(), put).await.map(drop)
     };
-    let registered = service.consul.registered.get_or_try_init(|| without_notes(register()));
+    let registered = async {
+        let (mut is_done, discovery) = (service.consul.registered.lock().await, &service.discovery);
+        *is_done &=
+            discovery.read(|index| index.entry(discovery.node_name(), OWN_SERVICE).is_some());
+        if !*is_done {
+            without_notes(register()).await?;
+            *is_done = true;
+        }
+        Ok(())
+    };
     let timeout =
         |_| tonic::Status::unavailable("this member is not in the catalog yet: it needs a quorum");
     let registered = tokio::time::timeout(REGISTRATION_PATIENCE, registered).await;
-    registered.map_err(timeout).flatten().map(drop).map_err(|status| not_applied(status).into())
+    registered.map_err(timeout).flatten().map_err(|status| not_applied(status).into())
 }
 
 /// How long a request waits until this member has registered its node.

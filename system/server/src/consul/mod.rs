@@ -34,7 +34,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::sync::{OnceCell, watch};
+use tokio::sync::{Mutex, watch};
 use tonic::body::Body;
 
 /// The most bytes of a request's body.
@@ -65,8 +65,8 @@ pub struct Shared {
     /// How often a blocking query was woken before its time was over.
     pub wakes: Counter,
     options: OnceLock<ConsulOptions>,
-    /// Set once this member has registered its node.
-    registered: OnceCell<()>,
+    /// True once this process has registered its node. Locked during a registration.
+    registered: Mutex<bool>,
     /// Has one receiver for each query that waits.
     stopping: watch::Sender<bool>,
     answers: blocking::Answers,
@@ -89,7 +89,12 @@ impl Shared {
 /// The work in the background. Every member can become the leader, so every member takes part, with or without a Consul URL.
 pub async fn run(service: &Arc<Service>, options: &ConsulOptions) {
     let register = async {
-        while !options.listen_urls.is_empty() && agent::register_node(service).await.is_err() {
+        if options.listen_urls.is_empty() {
+            return;
+        }
+        loop {
+            // After a failure, the next round tries again.
+            let _ = agent::register_node(service).await;
             tokio::time::sleep(RETRY_AFTER).await;
         }
     };

@@ -139,6 +139,7 @@ impl Reaper {
             let view = service.view();
             let sessions = session::find(&Draft::new(&view), "")?.0;
             sessions.into_iter().try_for_each(|session| reaper.add(service, session))?;
+            reaper.due.extend(session::damaged(&Draft::new(&view))?);
             let ranges = [keys::SESSION, keys::VALID, quorate_discovery::keys::PREFIX];
             Follow::after(service, ranges.map(KeyRange::prefix), view.revision())
         };
@@ -175,12 +176,21 @@ impl Reaper {
 
     fn note(&mut self, service: &Service, Event { delete, kv, .. }: &Event) -> Result<(), Error> {
         if kv.key.starts_with(keys::SESSION.as_bytes()) {
-            if let Some(old) = self.sessions.remove(&keys::name_of(kv, keys::SESSION)) {
+            let id = keys::name_of(kv, keys::SESSION);
+            if let Some(old) = self.sessions.remove(&id) {
                 for key in old.dependencies() {
                     self.dependents.remove(&(key, old.id.clone()));
                 }
             }
-            return Session::decode(kv).map_or(Ok(()), |session| self.add(service, session));
+            if let Some(session) = Session::decode(kv) {
+                return self.add(service, session);
+            }
+            // Clients cannot see or renew a session without a record, so it must not keep its locks.
+            let view = service.view();
+            if session::remains(&mut Draft::new(&view), &id)?.is_some() {
+                self.due.insert(id);
+            }
+            return Ok(());
         }
         if kv.key.starts_with(keys::VALID.as_bytes()) {
             let id = keys::name_of(kv, keys::VALID);

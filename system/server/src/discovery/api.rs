@@ -8,7 +8,9 @@ use crate::errors::short;
 use crate::keyspace::forward::{FORWARDED, Members};
 use crate::service::Service;
 use crate::transact::not_applied;
-use quorate_discovery::{self as discovery, Entry, Error, Index, Probe, Select, catalogue, keys};
+use quorate_discovery::{
+    self as discovery, Entry, Error, Index, Instance, Probe, Record, Select, catalogue, keys,
+};
 use quorate_store::Draft;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::discovery_client::DiscoveryClient;
@@ -101,7 +103,20 @@ impl DiscoveryService {
         }
     }
 
-    /// The same for a call that changes the catalogue.
+    /// A node on which the instance has a key without a valid record. The index does not have such instances.
+    fn node_of_damaged(&self, ask: &pb::DiscoveryDeregisterRequest) -> Option<String> {
+        let mut nodes: Vec<String> =
+            self.service.discovery.read(|index| index.nodes().map(|it| it.name.clone()).collect());
+        nodes.retain(|node| ask.node.is_empty() || node.eq_ignore_ascii_case(&ask.node));
+        let view = self.service.view();
+        let mut draft = Draft::new(&view);
+        nodes.into_iter().find(|node| {
+            let pair = draft.get(keys::instance(node, &ask.id)).ok().flatten();
+            pair.is_some_and(|pair| Instance::decode(&pair).is_none())
+        })
+    }
+
+    /// The same as [`Self::before_read`] for a call that changes the catalogue.
     async fn before_write(&self, known: &Known, local: bool) -> Result<(), Status> {
         self.before_read(known, local).await.map_err(not_applied)?;
         self.service.may_write(known, &self.service.view(), (&keys::all()).into())
@@ -147,11 +162,13 @@ impl Discovery for DiscoveryService {
     ) -> Result<Response<pb::DiscoveryDeregisterResponse>, Status> {
         self.before_write(&Known::of(&request), false).await?;
         let (caller, ask) = (self.service.caller(&request)?, request.into_inner());
-        let entry = self.service.discovery.read(|index| find(index, &ask.id, &ask.node))?;
-        let (node, id) = (&entry.node.name, &entry.instance.id);
-        let delete = |draft: &mut Draft<'_>| catalogue::delete_instance(draft, node, id);
+        let found = self.service.discovery.read(|index| find(index, &ask.id, &ask.node));
+        let (node, id, instance) = match found {
+            Ok(it) => (it.node.name.clone(), it.instance.id.clone(), Some(convert::instance(&it))),
+            Err(status) => (self.node_of_damaged(&ask).ok_or(status)?, ask.id, None),
+        };
+        let delete = |draft: &mut Draft<'_>| catalogue::delete_instance(draft, &node, &id);
         let (_, revision) = self.service.change_catalogue(&caller, delete).await?;
-        let instance = Some(convert::instance(&entry));
         Ok(Response::new(pb::DiscoveryDeregisterResponse { revision, instance }))
     }
 

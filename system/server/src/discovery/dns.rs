@@ -40,9 +40,13 @@ pub struct Sockets(std::net::UdpSocket, std::net::TcpListener);
 
 /// Binds all addresses of `--listen-dns`.
 pub fn bind(options: &DiscoveryOptions) -> Result<Vec<Sockets>, ServeError> {
-    let bind = |address| {
+    let bind = |address: &std::net::SocketAddr| {
         let udp = std::net::UdpSocket::bind(address)?;
-        let tcp = std::net::TcpListener::bind(udp.local_addr()?)?;
+        let chosen = udp.local_addr()?;
+        let tcp = std::net::TcpListener::bind(chosen)?;
+        if address.port() == 0 {
+            tracing::info!("{address} (--listen-dns): the system chose {chosen}");
+        }
         udp.set_nonblocking(true)?;
         tcp.set_nonblocking(true)?;
         Ok(Sockets(udp, tcp))

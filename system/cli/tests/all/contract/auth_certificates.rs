@@ -5,6 +5,7 @@ use std::path::Path;
 use quorate_client::etcd::authpb::UserAddOptions;
 use quorate_client::{Client as TlsClient, Credentials};
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use crate::contract::tls::{Secured, connect, here, start_as, text, until_it_serves};
@@ -64,7 +65,11 @@ async fn c64_a_trusted_authority_alone_makes_nobody_a_user() {
 #[tokio::test]
 async fn c64_with_client_cert_auth_the_common_name_is_the_user() {
     let directory = here();
-    let realm = realm(directory.path(), &["--client-cert-auth"]).await;
+    let mut flags = vec!["--client-cert-auth"];
+    if Kind::current() == Kind::Quorate {
+        flags.extend(["--listen-consul-urls=https://127.0.0.1:0", "--listen-dns=127.0.0.1:0"]);
+    }
+    let realm = realm(directory.path(), &flags).await;
     realm.client.user_list(AuthUserListRequest {}).await.expect("root may");
     realm.client.put(put("k", "v")).await.expect("root may");
     // A token counts before the certificate: alice may do nothing.
@@ -81,11 +86,45 @@ async fn c64_with_client_cert_auth_the_common_name_is_the_user() {
         Kind::Etcd => "CommonName of client sending a request against gateway will be ignored",
     };
     assert!(answer.status == 400 && answer.body.contains(why), "{answer:?}");
+    if Kind::current() == Kind::Quorate {
+        consul_takes_the_user_from_the_certificate(&realm, directory.path()).await;
+    }
+}
+
+async fn consul_takes_the_user_from_the_certificate(realm: &Realm, directory: &Path) {
+    let log = std::fs::read_to_string(directory.join("member.log")).expect("a log");
+    let chosen = |flag: &str| {
+        let (_, after) = log.split_once(&format!("({flag}): the system chose ")).expect(flag);
+        after.split(|c: char| !c.is_ascii_digit() && !".:".contains(c)).next().expect("an address")
+    };
+    TcpStream::connect(chosen("--listen-dns")).await.expect("the log names the port of DNS");
+    let alice = realm.authority.issue("alice", &client("alice"));
+    for (certificate, token, status, text) in [
+        (&realm.certificate, "", 200, "true"),
+        (&alice, "", 403, "\"alice\" may not"),
+        (&realm.certificate, "alice:pw", 403, "\"alice\" may not"),
+    ] {
+        let stream = secured(realm, chosen("--listen-consul-urls"), certificate).await;
+        let headers = [("X-Consul-Token", token), ("Content-Length", "1")];
+        let answer = http::send_over(stream, "PUT", "/v1/kv/k", &headers, "v").await;
+        assert!(answer.status == status && answer.body.contains(text), "{answer:?}");
+    }
 }
 
 /// Posts JSON to the member over a connection that shows the client's certificate.
 async fn over_gateway(realm: &Realm, path: &str, json: &str) -> http::Answer {
-    let Identity { certificate, key } = realm.certificate.clone();
+    let address = realm.member.url.strip_prefix("https://").expect("a secure URL");
+    http::send_over(secured(realm, address, &realm.certificate).await, "POST", path, &[], json)
+        .await
+}
+
+/// Opens a connection that shows a certificate.
+async fn secured(
+    realm: &Realm,
+    address: &str,
+    identity: &Identity,
+) -> impl AsyncRead + AsyncWrite + Unpin + use<> {
+    let Identity { certificate, key } = identity.clone();
     let tls = ClientTls::new(ClientFiles {
         trusted: Some(realm.authority.certificate.clone()),
         identity: Some((certificate, key)),
@@ -94,8 +133,6 @@ async fn over_gateway(realm: &Realm, path: &str, json: &str) -> http::Answer {
         suites: CipherSuites::default(),
         protocols: vec![b"http/1.1".to_vec()],
     });
-    let address = realm.member.url.strip_prefix("https://").expect("a secure URL");
     let stream = TcpStream::connect(address).await.expect("the member listens");
-    let stream = tls.expect("files of the test").connect("127.0.0.1", stream).await;
-    http::send_over(stream.expect("secured"), "POST", path, &[], json).await
+    tls.expect("files of the test").connect("127.0.0.1", stream).await.expect("secured")
 }

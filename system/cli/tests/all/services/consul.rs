@@ -188,6 +188,9 @@ async fn blocking_queries_wake_only_for_their_own_result() {
     }
     a_large_tree_is_deleted(&consul).await;
     a_check_ends_a_session(&consul).await;
+    a_damaged_session_frees_its_locks(&consul, &cluster.client().await).await;
+    events_reach_the_nodes_that_they_name(&consul).await;
+    the_own_node_returns_complete(&consul).await;
 }
 
 /// A large tree is deleted without tombstones, and its index rises all the same.
@@ -210,6 +213,47 @@ async fn a_check_ends_a_session(consul: &Consul) {
     consul.ok("PUT agent/check/fail/service:web2", "").await;
     consul.ok("PUT agent/check/pass/service:web2", "").await;
     assert_eq!(ended.await.unwrap().json(), json!([]));
+}
+
+async fn a_damaged_session_frees_its_locks(consul: &Consul, client: &Client) {
+    for key in ["overwritten", "deleted"] {
+        let session = consul.session(json!({})).await;
+        assert!(consul.acquires(key, &session).await);
+        let check = json!([{"KV": {"Verb": "check-session", "Key": key, "Session": session}}]);
+        consul.ok("PUT txn", &check).await;
+        let record = format!("/quorate/consul/session/{session}");
+        match key {
+            "deleted" => drop(client.delete(delete(&record)).await.unwrap()),
+            _ => drop(client.write(&record, "damaged").await),
+        }
+        eventually("the lock is free", LIMIT, async || consul.holder(key).await.is_null()).await;
+        assert_eq!(consul.send("PUT txn", &check.to_string()).await.status, 409);
+    }
+}
+
+/// The member is the node `n1`, and has the service `cache` without tags.
+async fn events_reach_the_nodes_that_they_name(consul: &Consul) {
+    let filters =
+        ["node=n%5Cd", "node=n2", "service=^cache$", "service=mail", "service=cache&tag=v1"];
+    for filter in filters {
+        consul.ok(&format!("PUT event/fire/roll?{filter}"), filter).await;
+    }
+    let events = consul.get("event/list?name=roll").await.json();
+    let events = events.as_array().unwrap().iter();
+    let seen: Vec<_> = events.map(|it| json!([it["NodeFilter"], it["ServiceFilter"]])).collect();
+    assert_eq!(seen, [json!([r"n\d", ""]), json!(["", "^cache$"])]);
+}
+
+async fn the_own_node_returns_complete(consul: &Consul) {
+    let node = async || {
+        let found = &consul.get("catalog/service/consul?stale").await.json()[0];
+        json!(["ID", "TaggedAddresses", "ServicePort"].map(|field| &found[field]))
+    };
+    let before = node().await;
+    assert!(before[0].as_str().is_some_and(|id| id.len() == 36), "{before}");
+    consul.ok("PUT catalog/deregister", json!({"Node": "n1"})).await;
+    assert_eq!(consul.get("catalog/service/cache?stale").await.json(), json!([]));
+    eventually("the node is back", LIMIT, async || node().await == before).await;
 }
 
 #[tokio::test]
@@ -348,7 +392,12 @@ async fn bad_requests_get_a_sentence_and_change_nothing() {
         ("GET health/state/fine", "", 400, "passing, warning or critical"),
         ("PUT catalog/register", r#"{"Node": "x"}"#, 400, "Address is missing"),
         (register, "{", 400, "not valid JSON"),
-        (register, &service(r#""Port": 70000"#), 400, "Port is \"70000\""),
+        (
+            register,
+            &service(r#""Port": 70000"#),
+            400,
+            "\"70000\": expected a whole number from 0 to 65535",
+        ),
         (register, &service(r#""Check": {"Interval": "1s"}"#), 400, "exactly one"),
         (register, &service(r#""Check": {"Args": ["true"]}"#), 400, "--enable-command-checks"),
         (register, &service(r#""Connect": {"SidecarService": {}}"#), 501, "service mesh"),
