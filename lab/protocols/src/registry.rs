@@ -13,6 +13,7 @@ use crate::quorum::QuorumLab;
 use crate::replica::ReplicaLab;
 use crate::serial::SerialLab;
 use crate::snapshot::{Purse, script::Script as Recording, simulation as recording};
+use crate::streams::StreamsLab;
 use crate::swim::SwimLab;
 use quorate_cluster::Scripted;
 use quorate_commit::{Shard, TwoPhase};
@@ -55,6 +56,8 @@ pub const ALL: &[Entry] = &[
     entry("causal", "causal", 4, 630..650),
     // The laws of the crate find its other mutants.
     entry("discovery", "discovery", 3, 809..810),
+    // The laws of the crate find all its mutants.
+    entry("streams", "streams", 3, 0..0),
     entry("quorum", "quorum", 4, 600..620),
     entry("serial", "eventual", 3, 710..715),
     entry("eventual", "eventual/moves", 6, 720..740),
@@ -80,7 +83,7 @@ impl Entry {
     /// Gives the type that runs the stories of this protocol to a visitor.
     ///
     /// # Panics
-    /// When the entry is not one of [`ALL`].
+    /// When the entry is not one of [`ALL`], or has no stories.
     pub fn visit_stories<V: StoryVisitor>(&self, visitor: V) -> V::Output {
         match self.name {
             "broadcast" => visitor.visit::<BroadcastLab>(),
@@ -122,6 +125,7 @@ impl Entry {
             "swim" => visitor.visit::<SwimLab>(),
             "pbft" => visitor.visit::<ByzantineNode<Member>>(),
             "discovery" => visitor.visit::<DiscoveryLab>(),
+            "streams" => visitor.visit::<StreamsLab>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),
@@ -129,11 +133,19 @@ impl Entry {
         }
     }
 
+    /// False for event streams, which send no messages that a story could show.
+    fn has_stories(&self) -> bool {
+        self.name != "streams"
+    }
+
     /// The golden stories, sorted by name.
     ///
     /// # Errors
     /// When their directory cannot be read.
     pub fn stories(&self) -> std::io::Result<Vec<PathBuf>> {
+        if !self.has_stories() {
+            return Ok(Vec::new());
+        }
         let protocols = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocols");
         let files = std::fs::read_dir(protocols.join(self.folder).join("scripts"))?;
         let mut paths = files.map(|file| Ok(file?.path())).collect::<std::io::Result<Vec<_>>>()?;
@@ -156,7 +168,8 @@ pub fn of_mutant(id: u32) -> Option<&'static Entry> {
 /// The protocol to which a story belongs, if it is one of this crate.
 pub fn of_story(path: &Path) -> Option<&'static Entry> {
     let folder = path.ancestors().nth(2)?;
-    ALL.iter().find(|entry| folder.ends_with(Path::new("protocols").join(entry.folder)))
+    let mut entries = ALL.iter().filter(|entry| entry.has_stories());
+    entries.find(|entry| folder.ends_with(Path::new("protocols").join(entry.folder)))
 }
 
 #[cfg(test)]
@@ -174,6 +187,9 @@ mod tests {
         }
         for (at, entry) in ALL.iter().enumerate() {
             assert!(entry.visit(Seen));
+            if !entry.has_stories() {
+                continue;
+            }
             let stories = entry.stories().expect("readable");
             assert!(stories.iter().all(|path| of_story(path) == Some(entry)), "{}", entry.name);
             assert!(!stories.is_empty() && of_mutant(entry.mutants.start) == Some(&ALL[at]));
