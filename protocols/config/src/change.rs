@@ -2,7 +2,7 @@
 
 use crate::app::{App, Summary, is_selected};
 use crate::error::{Error, check_limit};
-use crate::names::{MAX_NAME_BYTES, check_key, check_values};
+use crate::names::{MAX_NAME_BYTES, check_key, check_values, invalid_key};
 use crate::record::{self, Audience, Head, Kind, Release, Version, head_key, overlay, version_key};
 use crate::schema::Schema;
 use crate::{MAX_KEYS, MAX_VERSION_BYTES, MAX_VERSIONS};
@@ -68,6 +68,8 @@ pub struct Changed {
     pub version: u64,
     /// The new version; `None` if the app was already as requested.
     pub created: Option<Summary>,
+    /// The keys that have become secrets. That alone creates no version.
+    pub new_secrets: Vec<String>,
 }
 
 /// Changes an app. Discard the draft after an error.
@@ -83,7 +85,7 @@ pub fn change(
     check_version(request.if_version, app.newest())?;
     let old = if app.newest() == 0 { Version::default() } else { app.load(app.newest())? };
     let mut new = old.clone();
-    let known_secrets = app.head.secrets.len();
+    let known_secrets = app.head.secrets.clone();
     new.kind = match action {
         Action::Set(edit) => set(&mut app.head, &mut new, edit)?,
         Action::Rollback { to, keys } => rollback(&app, &mut new, *to, keys)?,
@@ -94,17 +96,19 @@ pub fn change(
         }
         Action::Abort => new.release.take().map(|_| Kind::Abort).ok_or_else(no_release)?,
     };
+    let new_secrets: Vec<String> =
+        app.head.secrets.keys().filter(|key| !known_secrets.contains_key(*key)).cloned().collect();
     if (&new.values, &new.schema, &new.release) == (&old.values, &old.schema, &old.release) {
-        if app.head.secrets.len() != known_secrets {
+        if !new_secrets.is_empty() {
             app.draft.put(head_key(app.name), record::encode(&app.head), 0);
         }
-        return Ok(Changed { version: app.newest(), created: None });
+        return Ok(Changed { version: app.newest(), created: None, new_secrets });
     }
     let Request { author, time_ms, comment, .. } = request.clone();
     let new = Version { author, time_ms, comment, ..new };
     validate(&app.head, &old, &new)?;
     let version = append(&mut app, &new)?;
-    Ok(Changed { version, created: Some(app.summary(version, &old, &new, &[])) })
+    Ok(Changed { version, created: Some(app.summary(version, &old, &new, &[])), new_secrets })
 }
 
 /// Deletes an app with its history, and returns whether it existed. Without `if_version`, a damaged app is deleted too.
@@ -156,7 +160,11 @@ fn set(head: &mut Head, version: &mut Version, edit: &Edit) -> Result<Kind, Erro
         }
     }
     for (key, value) in &changes {
-        check_key(key)?;
+        check_key(key).map_err(|error| match edit.secrets.contains(key) {
+            // A misplaced quote or `=` puts a part of the value into the key.
+            true => invalid_key("the name of a secret"),
+            false => error,
+        })?;
         if value.is_some() && edit.secrets.contains(key) {
             head.secrets.entry(key.clone()).or_insert(head.newest);
         } else if mutant!(CONFIG_859_SECRET_IS_FORGOTTEN) {

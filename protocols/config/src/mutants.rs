@@ -31,4 +31,6 @@ quorate_base::mutants! {
         "A value of several lines keeps the carriage returns of its file.";
     CONFIG_864_HASH_CUTS_VALUES = 864, "comments in .env files", "import",
         "An unquoted value ends at its first #, even in the middle of a word.";
+    CONFIG_886_ANY_JSON_NUMBER_IS_AN_INTEGER = 886, "integers in JSON Schema", "integers",
+        "A schema accepts 8e3 as an integer, which the program cannot parse.";
 }

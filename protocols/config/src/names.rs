@@ -34,11 +34,15 @@ pub fn check_key(key: &str) -> Result<(), Error> {
     if begins_well && has_plain_parts && key.len() <= MAX_NAME_BYTES {
         return Ok(());
     }
-    Err(Error::Invalid(format!(
-        "{:?} is not a valid key: use 1 to {MAX_NAME_BYTES} letters, digits and characters of \"_-./\", \
-         begin with a letter or \"_\", and continue after \"/\" with a name that does not begin with \".\"",
-        shortened(key, 40)
-    )))
+    Err(invalid_key(&format!("{:?}", shortened(key, 40))))
+}
+
+/// The error for a key that breaks the rules. `key` is the subject of the sentence.
+pub(crate) fn invalid_key(key: &str) -> Error {
+    Error::Invalid(format!(
+        "{key} is not a valid key: use 1 to {MAX_NAME_BYTES} letters, digits and characters of \"_-./\", \
+         begin with a letter or \"_\", and continue after \"/\" with a name that does not begin with \".\""
+    ))
 }
 
 /// The environment variable of a key: the key itself if it has only letters, digits and `_`. Any other key is written in

@@ -1,7 +1,8 @@
 //! Validation by a JSON Schema, which describes one object with all keys of an app.
 //!
 //! Values are text. If the schema wants another type for a key, and the value is valid JSON, the value is validated as
-//! that JSON: `8080` is a string for `"type": "string"` and a number for `"type": "integer"`.
+//! that JSON: `8080` is a string for `"type": "string"` and a number for `"type": "integer"`. A program gets the text, so an
+//! integer must consist of digits, and only arrays and objects may have spaces around them.
 //!
 //! A member runs schemas that its clients wrote. So a schema loads no file and no URL, and the size and the depth of the
 //! schema are limited after all its references are expanded.
@@ -87,11 +88,10 @@ impl Schema {
             let converted: Vec<(String, Value)> = {
                 let Err(error) = self.schemas.validate(&object, self.root) else { return Ok(()) };
                 let violations = leaves(&error);
-                let keys: BTreeSet<&str> =
+                let keys: BTreeSet<(&str, bool)> =
                     violations.iter().filter_map(|it| mistyped(it)).collect();
-                let convert = |key: &str| {
-                    let json: Value = serde_json::from_str(object.get(key)?.as_str()?).ok()?;
-                    (!json.is_string()).then(|| (key.to_owned(), json))
+                let convert = |(key, takes_fractions): (&str, bool)| {
+                    Some((key.to_owned(), as_json(object.get(key)?.as_str()?, takes_fractions)?))
                 };
                 let converted: Vec<_> = keys.into_iter().filter_map(convert).collect();
                 if converted.is_empty() || round == ROUNDS {
@@ -203,10 +203,26 @@ fn key_of<'a>(error: &'a ValidationError<'_, '_>) -> Option<&'a str> {
     }
 }
 
-/// The key of an error that a value of another type could avoid.
-fn mistyped<'a>(error: &'a ValidationError<'_, '_>) -> Option<&'a str> {
-    use ErrorKind::{Const, Enum, Type};
-    key_of(error).filter(|_| matches!(error.kind, Type { .. } | Enum { .. } | Const { .. }))
+/// The key of an error that a value of another type could avoid, and whether that value may have a fraction or an exponent.
+fn mistyped<'a>(error: &'a ValidationError<'_, '_>) -> Option<(&'a str, bool)> {
+    let takes_fractions = match &error.kind {
+        ErrorKind::Type { want, .. } => want.contains(boon::Type::Number),
+        ErrorKind::Enum { .. } | ErrorKind::Const { .. } => true,
+        _ => return None,
+    };
+    Some((key_of(error)?, takes_fractions))
+}
+
+/// The JSON value that a text stands for, unless it is a string or a program would not read it as that value.
+fn as_json(text: &str, takes_fractions: bool) -> Option<Value> {
+    let json: Value = serde_json::from_str(text).ok()?;
+    let is_plain = match json {
+        Value::String(_) => return None,
+        Value::Array(_) | Value::Object(_) => true,
+        Value::Number(_) if !takes_fractions && text.contains(['.', 'e', 'E']) => false,
+        Value::Number(_) | Value::Bool(_) | Value::Null => text.trim() == text,
+    };
+    (is_plain || mutant!(CONFIG_886_ANY_JSON_NUMBER_IS_AN_INTEGER)).then_some(json)
 }
 
 fn report(

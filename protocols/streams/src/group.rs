@@ -144,6 +144,17 @@ impl Group {
             Ok(group) if group.state.settings == *settings => Ok(group),
             Ok(_) => Err(Error::GroupExists { group: name.to_owned() }),
             Err(Error::NoGroup { .. }) => {
+                if !mutant!(STREAMS_887_GROUP_BEGINS_AT_REMOVED_EVENTS) {
+                    // A group whose first read fails could never deliver an event.
+                    let Settings { selection, after, skip_removed, .. } = settings.clone();
+                    log.read(&Read {
+                        selection,
+                        after,
+                        limit: 1,
+                        skip_removed,
+                        ..Read::default()
+                    })?;
+                }
                 let (settings, cursor) = (settings.clone(), settings.after);
                 let state = State { settings, cursor, pending: BTreeMap::new() };
                 let group = Group { name: name.to_owned(), state, parked: Parked::default() };

@@ -41,4 +41,6 @@ quorate_base::mutants! {
         "A consumer gets an event that another living consumer holds.";
     STREAMS_884_FORMER_HOLDER_PARKS = 884, "late consumers", "groups",
         "A consumer parks or releases an event that it has lost to another consumer.";
+    STREAMS_887_GROUP_BEGINS_AT_REMOVED_EVENTS = 887, "groups and retention", "new groups",
+        "A group is created behind the retention, and fails at its first delivery.";
 }

@@ -128,10 +128,11 @@ impl ConfigWatcher {
     }
 }
 
-/// Whether the first response of a new stream has nothing new. A masked secret may have changed with the version.
+/// Whether the first response of a new stream has nothing new. A masked secret may have changed with the version, or with a restore.
 fn is_repeated(last: &pb::ConfigGetResponse, first: &pb::ConfigGetResponse) -> bool {
     let is_masked = |entry: &pb::ConfigEntry| entry.secret && entry.value.is_empty();
-    let may_hide_a_change = last.version != first.version && first.entries.iter().any(is_masked);
+    let is_other_version = (last.history, last.version) != (first.history, first.version);
+    let may_hide_a_change = is_other_version && first.entries.iter().any(is_masked);
     last.entries == first.entries
         && (last.version == 0) == (first.version == 0)
         && !may_hide_a_change

@@ -174,6 +174,16 @@ impl Service {
         )))
     }
 
+    /// Identifies the history of this keyspace's data. It is 0 in a restored cluster whose builds are too old to choose a history id.
+    pub async fn history(&self) -> Result<u64, Status> {
+        match self.host.agreed_history_id().await {
+            // A keyspace that is deleted and created again has another group.
+            Ok(id) => Ok(id.wrapping_add(self.host.group().0).max(1)),
+            Err(quorate_host::Failure::NotCapable { .. }) => Ok(0),
+            Err(failure) => Err(errors::failed(&failure)),
+        }
+    }
+
     /// The newest state of this member.
     pub fn view(&self) -> Arc<View> {
         self.host.view()

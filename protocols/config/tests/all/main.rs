@@ -9,7 +9,8 @@ mod store;
 /// Checks a law with one seed, and says what is wrong.
 type Law = fn(u64) -> Result<(), String>;
 
-const LAWS: [(&str, Law); 5] = [
+const LAWS: [(&str, Law); 6] = [
+    ("integers", schemas::integers),
     ("model", model::model),
     ("audience", records::audience),
     ("paths", records::paths),

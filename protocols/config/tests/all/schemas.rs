@@ -1,6 +1,6 @@
 //! JSON Schemas: the types of values, the messages, and schemas that a member must not run.
 
-use crate::store::{Store, edit};
+use crate::store::{Store, edit, same};
 use quorate_config::{Action, Edit};
 use serde_json::{Value, json};
 
@@ -44,6 +44,17 @@ fn a_value_has_the_type_that_the_schema_asks_for() {
     refused(&schema, &[("HOSTS", "[1]")], r#"HOSTS/0 breaks the rule "type""#);
     refused(&schema, &[("TLS", "true")], "missing properties 'TLS_PORT'");
     refused(&schema, &[("TOKEN", r#"{"hunter": "2"}"#)], r#"secret TOKEN breaks the rule "type""#);
+}
+
+/// A text satisfies a type only if a program can parse it as that type.
+pub fn integers(seed: u64) -> Result<(), String> {
+    let texts = ["8080", "-1", "8e3", "8080.0", "0.5", " 8080 ", "8080\n", "true", " true", "8 0"];
+    let text = texts[seed as usize % texts.len()];
+    let accepts =
+        |kind| check(&json!({"properties": {"A": {"type": kind}}}), &[("A", text)]).is_ok();
+    let parsed =
+        [text.parse::<i64>().is_ok(), text.parse::<f64>().is_ok(), text.parse::<bool>().is_ok()];
+    same(text, ["integer", "number", "boolean"].map(accepts), parsed)
 }
 
 #[test]

@@ -3,8 +3,8 @@
 use crate::store::{Store, event, pick, same};
 use quorate_base::Dice;
 use quorate_store::Action;
-use quorate_streams::Selection;
 use quorate_streams::group::{Group, Receive, Settings, Settle};
+use quorate_streams::{Error, Retention, Selection};
 use std::collections::BTreeMap;
 
 const MAX_ATTEMPTS: u32 = 3;
@@ -30,6 +30,19 @@ struct World {
     /// The highest position that was delivered.
     delivered: u64,
     checkpoint: u64,
+}
+
+/// A group is created unless it needs removed events.
+pub fn a_new_group_can_deliver(seed: u64) -> Result<(), String> {
+    let (mut store, after, skip_removed) = (Store::new(), seed % 5, seed % 3 == 2);
+    store.append(vec![event("a"); 4]);
+    store.commit(
+        store.log().retain("", Retention { truncate: 2, ..Retention::default() }, 0).unwrap(),
+    );
+    let settings = Settings { after, skip_removed, ..Settings::default() };
+    let created = store.transact(|draft, log| Group::create(draft, log, "g", &settings));
+    let expected = (after < 2 && !skip_removed).then_some(Error::Removed { position: 2 });
+    same("the refusal", created.err(), expected)
 }
 
 pub fn law(seed: u64) -> Result<(), String> {

@@ -8,7 +8,8 @@ mod store;
 /// Checks a law with one seed, and says what is wrong.
 type Law = fn(u64) -> Result<(), String>;
 
-const LAWS: [(&str, Law); 2] = [("log", log::law), ("groups", groups::law)];
+const LAWS: [(&str, Law); 3] =
+    [("log", log::law), ("groups", groups::law), ("new groups", groups::a_new_group_can_deliver)];
 const SEEDS: u64 = 60;
 
 #[test]

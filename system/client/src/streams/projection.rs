@@ -149,7 +149,7 @@ impl Projection {
             }
         };
         let (selection, after) = (Some(self.selection.clone()), Some(position));
-        let request = pb::StreamSubscribeRequest { selection, after, skip_removed: false };
+        let request = pb::StreamSubscribeRequest { selection, after, ..Default::default() };
         Ok(Running { subscription: self.streams.subscribe(request).await?, position, revision })
     }
 

@@ -26,6 +26,7 @@ pub struct Subscription {
     records: VecDeque<pb::StreamRecord>,
     /// The position of the last received batch, and whether that batch had caught up.
     received: (u64, bool),
+    history: u64,
     /// [`Subscription::next_batch`] has not returned the first batch yet.
     is_new: bool,
 }
@@ -59,19 +60,20 @@ impl Streams {
         &self,
         request: pb::StreamSubscribeRequest,
     ) -> Result<Subscription, StreamError> {
-        let after = match request.after {
-            Some(after) => after,
+        let (after, history) = match request.after {
+            Some(after) => (after, request.history),
             // The members would choose different heads.
-            None => self.subscribe(request.clone()).await?.position(),
+            None => self.subscribe(request.clone()).await.map(|it| (it.position(), it.history))?,
         };
         let endpoints = &self.client.options().endpoints;
         let (sender, batches) = mpsc::channel(1);
-        let (position, mut tasks) = (Arc::new(AtomicU64::new(after)), JoinSet::new());
+        let progress = Arc::new(Progress { position: after.into(), history: history.into() });
+        let mut tasks = JoinSet::new();
         for (index, endpoint) in endpoints.iter().enumerate() {
             let (client, request) = (self.client.only(endpoint)?, request.clone());
-            tasks.spawn(follow(client, request, position.clone(), index, sender.clone()));
+            tasks.spawn(follow(client, request, progress.clone(), index, sender.clone()));
         }
-        let mut any = AnyMember { tasks, batches, position, failed: BTreeSet::new() };
+        let mut any = AnyMember { tasks, batches, progress, failed: BTreeSet::new() };
         let first = any.next().await?;
         Ok(Subscription::new(Source::Any(any), first))
     }
@@ -79,14 +81,15 @@ impl Streams {
 
 impl Subscription {
     fn new(source: Source, first: Batch) -> Self {
-        let received = (first.position, first.caught_up);
-        Self { source, records: first.records.into(), received, is_new: true }
+        let (received, history) = ((first.position, first.caught_up), first.history);
+        Self { source, records: first.records.into(), received, history, is_new: true }
     }
 
     /// Waits for the next event. Dropping the future loses no event.
     ///
     /// # Errors
     /// Retention has removed the next event, a right is missing, or no member can be reached. A further call tries again.
+    /// After a restore of the cluster, every call fails with [`pb::StreamReason::OtherHistory`].
     pub async fn next(&mut self) -> Result<pb::StreamRecord, StreamError> {
         loop {
             if let Some(record) = self.records.pop_front() {
@@ -104,8 +107,13 @@ impl Subscription {
         if !std::mem::take(&mut self.is_new) && self.records.is_empty() {
             self.receive().await?;
         }
-        let (position, caught_up) = self.received;
-        Ok(Batch { records: std::mem::take(&mut self.records).into(), position, caught_up })
+        let ((position, caught_up), history) = (self.received, self.history);
+        Ok(Batch {
+            records: std::mem::take(&mut self.records).into(),
+            position,
+            caught_up,
+            history,
+        })
     }
 
     /// All selected events up to this position have been returned. A new subscription continues after it.
@@ -114,11 +122,18 @@ impl Subscription {
         self.records.front().map_or(self.received.0, |next| next.position - 1)
     }
 
+    /// Identifies the log that the positions belong to. Store it with a position, and put both into the request that continues there.
+    #[must_use]
+    pub fn history(&self) -> u64 {
+        self.history
+    }
+
     async fn receive(&mut self) -> Result<(), StreamError> {
         let batch = match &mut self.source {
             Source::One(member) => member.next().await?,
             Source::Any(members) => members.next().await?,
         };
+        self.history = batch.history;
         (self.records, self.received) = (batch.records.into(), (batch.position, batch.caught_up));
         Ok(())
     }
@@ -171,6 +186,7 @@ impl OneMember {
                 Ok(Some(batch)) => {
                     self.opener.has_answered();
                     (self.request.after, self.has_begun) = (Some(batch.position), true);
+                    self.request.history = batch.history;
                     return Ok(batch);
                 }
                 Ok(None) => tonic::Status::unavailable("the member has ended the subscription"),
@@ -194,10 +210,27 @@ struct AnyMember {
     /// One task for each endpoint. Dropping the set ends them.
     tasks: JoinSet<()>,
     batches: mpsc::Receiver<Report>,
-    /// The highest position that any member has reached.
-    position: Arc<AtomicU64>,
+    progress: Arc<Progress>,
     /// The endpoints whose last report was an error.
     failed: BTreeSet<usize>,
+}
+
+/// What the subscriptions at all endpoints have in common.
+#[derive(Debug)]
+struct Progress {
+    /// The highest position that any member has reached.
+    position: AtomicU64,
+    /// The history of the first response; 0 until then.
+    history: AtomicU64,
+}
+
+impl Progress {
+    /// Whether a batch has the history of the first one.
+    fn admits(&self, batch: &Batch) -> bool {
+        let order = Ordering::Relaxed;
+        let first = self.history.compare_exchange(0, batch.history, order, order);
+        first.is_ok() || first == Err(batch.history)
+    }
 }
 
 impl AnyMember {
@@ -208,7 +241,7 @@ impl AnyMember {
             match self.batches.recv().await.ok_or_else(stopped)? {
                 (index, Ok(mut batch)) => {
                     self.failed.remove(&index);
-                    let known = self.position.fetch_max(batch.position, Ordering::Relaxed);
+                    let known = self.progress.position.fetch_max(batch.position, Ordering::Relaxed);
                     batch.records.retain(|record| record.position > known);
                     if batch.position >= known {
                         return Ok(batch);
@@ -234,15 +267,20 @@ impl AnyMember {
 async fn follow(
     client: Client,
     mut request: pb::StreamSubscribeRequest,
-    position: Arc<AtomicU64>,
+    progress: Arc<Progress>,
     index: usize,
     reports: mpsc::Sender<Report>,
 ) {
     loop {
-        request.after = Some(position.load(Ordering::Relaxed));
+        request.after = Some(progress.position.load(Ordering::Relaxed));
+        request.history = progress.history.load(Ordering::Relaxed);
         let (mut member, mut has_failed) = (OneMember::new(&client, request.clone()), false);
         while !has_failed {
             let batch = member.next().await;
+            // The request was made before the history was known. The member refuses the next request, which names it.
+            if batch.as_ref().is_ok_and(|batch| !progress.admits(batch)) {
+                break;
+            }
             has_failed = batch.is_err();
             if reports.send((index, batch)).await.is_err() {
                 return;

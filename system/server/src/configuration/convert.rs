@@ -88,6 +88,7 @@ fn changes(changes: Vec<Change>) -> Vec<pb::ConfigChange> {
 pub fn snapshot(snapshot: Snapshot) -> pb::ConfigGetResponse {
     let entry = |Entry { key, value, secret }| pb::ConfigEntry { key, value, secret };
     pb::ConfigGetResponse {
+        history: 0,
         version: snapshot.version,
         entries: snapshot.entries.into_iter().map(entry).collect(),
         schema: snapshot.schema,

@@ -78,8 +78,9 @@ impl ConfigService {
             quorate_config::change(draft, app, &request, &action).map_err(Refusal::from)
         };
         let (changed, _) = self.0.transact(&caller, change).await.map_err(|it| it.0)?;
-        let created = changed.created.map(convert::version);
-        Ok(Response::new(pb::ConfigChangeResponse { version: changed.version, created }))
+        let quorate_config::Changed { version, created, new_secrets } = changed;
+        let created = created.map(convert::version);
+        Ok(Response::new(pb::ConfigChangeResponse { version, created, new_secrets }))
     }
 }
 

@@ -58,6 +58,7 @@ async fn send_changes(
     mut authorization: StreamAuthorization,
     sender: &mpsc::Sender<Item>,
 ) -> Result<(), Status> {
+    let history = service.history().await?;
     // An idle watch keeps only a hash of the values that it has sent.
     let (hasher, mut sent) = (RandomState::new(), None);
     // The state is read after the channel has room. So a slow client gets the newest values, checked by its newest rights.
@@ -72,7 +73,7 @@ async fn send_changes(
             let hash = Some(hasher.hash_one((snapshot.version == 0, &snapshot.entries)));
             if std::mem::replace(&mut sent, hash) != hash {
                 snapshot.entries.iter_mut().filter(|_| !reveal).for_each(Entry::mask);
-                slot.send(Ok(convert::snapshot(snapshot)));
+                slot.send(Ok(ConfigGetResponse { history, ..convert::snapshot(snapshot) }));
             }
             view.revision()
         };

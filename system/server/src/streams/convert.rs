@@ -37,6 +37,15 @@ pub fn refused(error: Error) -> Status {
     attach_stream_refusal(&Status::new(code, text), &refusal)
 }
 
+/// The refusal of a position that does not belong to the log with this history.
+pub fn other_history(history: u64) -> Status {
+    let text = "quorate: the position belongs to another log: the cluster was restored or replaced, or the keyspace was created \
+        again. Positions now name other events: discard what was computed from the old events, and subscribe from the beginning";
+    let reason = Reason::OtherHistory.into();
+    let refusal = pb::StreamRefusal { reason, name: String::new(), number: history };
+    attach_stream_refusal(&Status::failed_precondition(text), &refusal)
+}
+
 pub fn append(request: pb::StreamAppendRequest) -> Result<Append, Status> {
     let event = |pb::StreamEvent { id, stream, r#type, tags, data, metadata }| Event {
         id,

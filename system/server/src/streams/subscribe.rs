@@ -40,7 +40,7 @@ pub async fn open(
     request.metadata_mut().insert("hasleader", MetadataValue::from_static("true"));
     let ending = leader_watch::while_led(service, request.metadata())?;
     let known = Known::of(&request);
-    let StreamSubscribeRequest { selection, after, skip_removed } = request.into_inner();
+    let StreamSubscribeRequest { selection, after, skip_removed, history } = request.into_inner();
     let selection = convert::selection(selection);
     let rights = selected(&selection)?;
     let view = service.linearizable().await?;
@@ -49,10 +49,15 @@ pub async fn open(
         caller: StreamAuthorization::of(known, &service.users(&view)),
         rights,
         read: Read { selection, skip_removed, ..Read::default() },
+        history: service.history().await?,
         reported: None,
         _counted: service.count_watcher()?,
     };
     subscription.check_rights(&view)?;
+    if history != 0 && history != subscription.history {
+        // Like a refusal for removed events, this one is a response in the stream.
+        return Ok(Box::pin(tokio_stream::once(Err(convert::other_history(subscription.history)))));
+    }
     let log = Log::open(&view).map_err(refused)?;
     subscription.read.after = after.unwrap_or(log.head());
     log.check_position(subscription.read.after).map_err(refused)?;
@@ -71,6 +76,8 @@ struct Subscription {
     rights: Vec<KeyRange>,
     /// The read of the next page.
     read: Read,
+    /// The history that the positions belong to.
+    history: u64,
     /// The position and the time of the last response, if that response said that the subscription has caught up.
     reported: Option<(u64, Instant)>,
     _counted: CountedWatcher,
@@ -116,7 +123,8 @@ impl Subscription {
             if !page.records.is_empty() || page.more || self.reported.is_none_or(is_due) {
                 self.reported = (!page.more).then(|| (position, Instant::now()));
                 let records = page.records.into_iter().map(convert::record).collect();
-                return Ok(StreamSubscribeResponse { records, position, caught_up: !page.more });
+                let (caught_up, history) = (!page.more, self.history);
+                return Ok(StreamSubscribeResponse { records, position, caught_up, history });
             }
             let mut changes =
                 Follow::after(&self.service, self.read.selection.watched_keys(), revision);

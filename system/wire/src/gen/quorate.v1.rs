@@ -5253,6 +5253,10 @@ pub struct StreamSubscribeRequest {
     /// Skip the events that retention has removed, instead of failing with STREAM_REASON_REMOVED.
     #[prost(bool, tag = "3")]
     pub skip_removed: bool,
+    /// The `history` of the response that `after` comes from. If the log has another history, the call fails with
+    /// STREAM_REASON_OTHER_HISTORY. 0 accepts any history.
+    #[prost(uint64, tag = "4")]
+    pub history: u64,
 }
 /// A response of Subscribe.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -5260,12 +5264,17 @@ pub struct StreamSubscribeResponse {
     /// The next events, by ascending position.
     #[prost(message, repeated, tag = "1")]
     pub records: ::prost::alloc::vec::Vec<StreamRecord>,
-    /// All selected events up to this position have been sent. A new subscription at any member continues with it as `after`.
+    /// All selected events up to this position have been sent. A new subscription at any member continues with it as `after`, and with
+    /// `history`.
     #[prost(uint64, tag = "2")]
     pub position: u64,
     /// The member has no further events at the moment.
     #[prost(bool, tag = "3")]
     pub caught_up: bool,
+    /// Identifies the log that `position` belongs to. It changes with every restore, and differs for a keyspace that was deleted and
+    /// created again. It is 0 in a restored cluster until all members have a build of level 9.
+    #[prost(uint64, tag = "4")]
+    pub history: u64,
 }
 /// Which events are removed. A field that is 0 removes nothing.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -5566,6 +5575,9 @@ pub enum StreamReason {
     IdReused = 5,
     /// OUT_OF_RANGE: retention has removed events that the call needs, up to the position `number`.
     Removed = 6,
+    /// FAILED_PRECONDITION: the position of a subscription belongs to another log, for instance to that before a restore. `number` is
+    /// the history of this log.
+    OtherHistory = 7,
 }
 impl StreamReason {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -5581,6 +5593,7 @@ impl StreamReason {
             Self::PartlyKnown => "STREAM_REASON_PARTLY_KNOWN",
             Self::IdReused => "STREAM_REASON_ID_REUSED",
             Self::Removed => "STREAM_REASON_REMOVED",
+            Self::OtherHistory => "STREAM_REASON_OTHER_HISTORY",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -5593,6 +5606,7 @@ impl StreamReason {
             "STREAM_REASON_PARTLY_KNOWN" => Some(Self::PartlyKnown),
             "STREAM_REASON_ID_REUSED" => Some(Self::IdReused),
             "STREAM_REASON_REMOVED" => Some(Self::Removed),
+            "STREAM_REASON_OTHER_HISTORY" => Some(Self::OtherHistory),
             _ => None,
         }
     }
@@ -6928,6 +6942,9 @@ pub struct ConfigChangeResponse {
     /// The version that the call created; absent if the app was already as requested.
     #[prost(message, optional, tag = "2")]
     pub created: ::core::option::Option<ConfigVersion>,
+    /// The keys that the call has made secrets. That alone creates no version.
+    #[prost(string, repeated, tag = "3")]
+    pub new_secrets: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A read of keys.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -6966,6 +6983,9 @@ pub struct ConfigGetResponse {
     /// The instance is in the audience, so `entries` includes the staged changes.
     #[prost(bool, tag = "5")]
     pub staged: bool,
+    /// Only in responses of Watch: a number that changes with every restore, after which version numbers are used again.
+    #[prost(uint64, tag = "6")]
+    pub history: u64,
 }
 /// A request for the names of apps.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

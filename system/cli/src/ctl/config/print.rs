@@ -96,12 +96,18 @@ fn release_line(release: Option<&pb::ConfigAudience>) -> String {
 
 impl Printer {
     pub fn changed(&self, response: &pb::ConfigChangeResponse) {
-        let pb::ConfigChangeResponse { version, created } = response;
+        let pb::ConfigChangeResponse { version, created, new_secrets } = response;
         match created {
             _ if self.is_json => {
+                let created = created.as_ref().map(version_json);
+                let object =
+                    json!({"version": version, "created": created, "new_secrets": new_secrets});
+                println!("{object}");
+            }
+            None if !new_secrets.is_empty() => {
                 println!(
-                    "{}",
-                    json!({"version": version, "created": created.as_ref().map(version_json)})
+                    "marked as secret: {}; the version is still {version}",
+                    new_secrets.join(", ")
                 );
             }
             None => println!("no value changed; the version is still {version}"),

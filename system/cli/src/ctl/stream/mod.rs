@@ -8,6 +8,7 @@ use std::io::Read as _;
 use std::os::unix::ffi::OsStringExt as _;
 use std::time::Duration;
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
 use quorate_client::native::stream_expectation::State;
 use quorate_client::native::{self as pb, StreamReason};
@@ -107,7 +108,7 @@ pub struct Append {
     /// The content; - reads it from standard input
     data: Option<OsString>,
     /// Identifies the event, so that repeating the command appends nothing [default: random]
-    #[arg(long)]
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     id: Option<String>,
     /// What the event concerns; can be repeated
     #[arg(long = "tag", value_name = "TAG")]
@@ -162,7 +163,7 @@ pub struct Subscribe {
 #[derive(Debug, Args)]
 pub struct Retain {
     /// The stream
-    #[arg(required_unless_present = "all", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(required_unless_present = "all", value_parser = NonEmptyStringValueParser::new())]
     stream: Option<String>,
     /// The whole log instead of a stream
     #[arg(long, conflicts_with = "stream")]
@@ -205,8 +206,8 @@ impl Selection {
     }
 }
 
-/// The ways out for each command that retention has overtaken.
-const AFTER_REMOVAL: &str = "Readers and new groups take --after and --skip-removed. Before a conditional append, read again.";
+/// The ways out for a reader that retention has overtaken.
+const AFTER_REMOVAL: &str = "Readers and new groups take --after and --skip-removed.";
 
 impl From<StreamError> for Failure {
     fn from(error: StreamError) -> Failure {
@@ -275,8 +276,14 @@ async fn append(arguments: Append, streams: &Streams, output: &mut Output) -> Re
         has_condition.then_some(pb::StreamCondition { fail_if_match: Some(query), after });
     let expected = expected.into_iter().collect();
     let request = pb::StreamAppendRequest { events, expected, condition, tracking: None };
+    let refused = |error: StreamError| match error.reason() {
+        Some(StreamReason::Removed) => {
+            Failure::new(LOST_RACE, format!("{error}. Read again to get a newer --fail-if-after."))
+        }
+        _ => error.into(),
+    };
     let pb::StreamAppendResponse { positions, versions, duplicate } =
-        streams.append(request).await?;
+        streams.append(request).await.map_err(refused)?;
     for (position, version) in positions.into_iter().zip(versions) {
         let verb = if duplicate { "already appended" } else { "appended" };
         let object = Object::new().value("position", position).value("version", version);
@@ -315,8 +322,12 @@ async fn subscribe(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let (after, skip_removed) = ((!new).then_some(selection.after), selection.skip_removed);
-    let request =
-        pb::StreamSubscribeRequest { selection: selection.message(), after, skip_removed };
+    let request = pb::StreamSubscribeRequest {
+        selection: selection.message(),
+        after,
+        skip_removed,
+        history: 0,
+    };
     let mut subscription = match any {
         true => streams.subscribe_any(request).await?,
         false => streams.subscribe(request).await?,

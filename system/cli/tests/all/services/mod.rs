@@ -6,6 +6,7 @@ pub mod discovery;
 pub mod dns;
 pub mod ids;
 mod mock;
+mod restore;
 pub mod shell;
 pub mod streams;
 pub mod streams_faults;

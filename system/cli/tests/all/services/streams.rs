@@ -10,6 +10,7 @@ use quorate_client::streams::{Aggregate, ApplicationError, StreamError, Streams}
 use quorate_client::{Credentials, Fence, Options, Outcome};
 use tonic::Status;
 
+use super::shell::Shell;
 use crate::commands::ctl::Member;
 use crate::contract::auth::{FLAGS, add_role, add_user, allow, grant_role, with_root};
 use crate::support::client::CALL_LIMIT;
@@ -58,7 +59,7 @@ pub fn event(data: impl ToString) -> StreamEvent {
 }
 
 pub fn subscription(selection: StreamSelection) -> pb::StreamSubscribeRequest {
-    pb::StreamSubscribeRequest { selection: Some(selection), after: Some(0), skip_removed: false }
+    pb::StreamSubscribeRequest { selection: Some(selection), after: Some(0), ..Default::default() }
 }
 
 pub async fn soon<T>(future: impl Future<Output = T>) -> T {
@@ -116,7 +117,7 @@ impl Aggregate for Sum {
 
 #[tokio::test]
 async fn streams_keep_their_rules_for_the_rust_client() {
-    let cluster = Cluster::single(&[]).await;
+    let cluster = Cluster::single(&["--max-watchers=2"]).await;
     let client = connect(&cluster);
     one_of_many_writers_wins(&client.streams()).await;
     aggregates_survive_races_and_truncation(&client.streams()).await;
@@ -125,6 +126,8 @@ async fn streams_keep_their_rules_for_the_rust_client() {
     json_has_typed_refusals(cluster.endpoint(0)).await;
     a_guard_fails_only_the_appends_to_its_stream(&cluster).await;
     a_full_keyspace_refuses_appends_and_takes_a_retention(&client).await;
+    a_keyspace_that_is_created_again_has_another_history(&cluster).await;
+    subscriptions_and_config_watches_count_as_watchers(&cluster).await;
 }
 
 async fn one_of_many_writers_wins(streams: &Streams) {
@@ -241,6 +244,41 @@ async fn a_guard_fails_only_the_appends_to_its_stream(cluster: &Cluster) {
     for (result, is_allowed) in writers.join_all().await {
         assert_eq!(result.is_ok(), is_allowed, "{result:?}");
     }
+    // The retention of the whole log can remove the events of the guarded stream.
+    let retention = Some(pb::StreamRetention { max_count: 1_000_000, ..Default::default() });
+    let retain_all = pb::StreamRetainRequest { stream: String::new(), retention };
+    let refusal = client.streams().retain(retain_all.clone()).await.unwrap_err();
+    assert!(refusal.to_string().contains("fenced"), "{refusal}");
+    holder.streams().retain(retain_all).await.unwrap();
+}
+
+async fn a_keyspace_that_is_created_again_has_another_history(cluster: &Cluster) {
+    let (shell, all) = (Shell::of(cluster), subscription(StreamSelection::all()));
+    let streams = connect(cluster).keyspace("again").unwrap().streams();
+    shell.run("keyspace create again").ok();
+    let history = streams.subscribe(all.clone()).await.unwrap().history();
+    let resumed = pb::StreamSubscribeRequest { history, ..all };
+    streams.subscribe(resumed.clone()).await.unwrap();
+    shell.run("keyspace delete again").ok();
+    shell.run("keyspace create again").ok();
+    assert_eq!(reason(streams.subscribe(resumed).await), StreamReason::OtherHistory);
+}
+
+async fn subscriptions_and_config_watches_count_as_watchers(cluster: &Cluster) {
+    let (client, app) = (connect(cluster), "web".to_owned());
+    let subscribe =
+        async || client.streams().subscribe(subscription(StreamSelection::of(["free"]))).await;
+    let request = pb::ConfigWatchRequest { app, ..Default::default() };
+    let watch = async || {
+        let mut watcher = client.config_watch(request.clone());
+        watcher.next().await.map(|_| watcher)
+    };
+    let (first, second) = (subscribe().await.unwrap(), watch().await.unwrap());
+    assert_eq!(code(subscribe().await), Some(Code::ResourceExhausted));
+    assert_eq!(watch().await.unwrap_err().code(), Some(Code::ResourceExhausted));
+    drop((first, second));
+    let has_room = async || matches!(tokio::join!(subscribe(), watch()), (Ok(_), Ok(_)));
+    eventually("both watchers are gone", CALL_LIMIT, has_room).await;
 }
 
 async fn a_full_keyspace_refuses_appends_and_takes_a_retention(client: &quorate_client::Client) {
@@ -343,11 +381,20 @@ fn the_commands_append_read_and_consume() {
         let input = if line.contains(" - ") { "\x1b[2J\n" } else { "" };
         assert_eq!(member.prints(&format!("stream {line}"), input), expected, "{line}");
     }
+    refusals_have_exit_codes(&member);
+}
+
+fn refusals_have_exit_codes(member: &Member) {
+    member.prints("stream append y Old", "");
+    member.prints("stream retain y --truncate 1", "");
     for (line, exit, text) in [
         ("append order-7 Paid --expect 1", 7, "stream \"order-7\" has version 2"),
         ("append x Paid --fail-if-type Paid", 7, "the event at position 2 matches"),
         ("append order-7 Other --id p", 1, "a different event has the id \"p\""),
         ("read order-7", 1, "retention has removed events up to position 1"),
+        ("group create late order-7", 1, "take --after and --skip-removed"),
+        ("append x Paid --fail-if-tag t --fail-if-after 1", 7, "retention has removed"),
+        ("append x Paid --id=", 1, "try '--help'"),
         ("subscribe --after 9", 1, "position 9 does not exist yet"),
         ("group consume nobody", 1, "there is no consumer group \"nobody\""),
     ] {

@@ -66,6 +66,9 @@ async fn keys_are_changed_validated_staged_and_rolled_back() {
     assert_eq!(imported, format!("version 2\n{changes}"));
     assert_eq!(config("import .env").ok(), "no value changed; the version is still 2\n");
     assert!(config("set LOG=x --if-version 1").failed(7).contains("the newest version is 2"));
+    let refused = shell.command("config set --secret").arg("PW hunter=2").output().unwrap().stderr;
+    let refused = String::from_utf8(refused).unwrap();
+    assert!(refused.contains("not a valid key") && !refused.contains("hunter"), "{refused}");
     assert!(config("set ../x=1").failed(1).contains("not a valid key"));
 
     shell.write("schema.json", SCHEMA);
@@ -105,6 +108,8 @@ async fn keys_are_changed_validated_staged_and_rolled_back() {
     let stale = post(cluster.endpoint(0), "/quorate.v1.Config/Set", body).await.body;
     assert!(stale.contains("NOT_APPLIED"), "{stale}");
     assert_eq!(config("apps").ok(), "default\n");
+    let marked = config("set --secret PORT=8080").ok();
+    assert_eq!(marked, "marked as secret: PORT; the version is still 9\n");
     config("delete --all").ok();
     assert_eq!(config("apps").ok(), "");
 }
