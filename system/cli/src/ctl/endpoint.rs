@@ -10,6 +10,7 @@ use quorate_client::etcd::etcdserverpb::{
     AlarmRequest, AlarmType, HashKvRequest, MemberListRequest, RangeRequest, StatusRequest,
 };
 use quorate_client::{Client, Error};
+use quorate_store::DEFAULT_KEYSPACE;
 
 use super::endpoint_print::{self, Hash, Health, Status};
 use super::failure::{ERROR, Failure};
@@ -108,8 +109,14 @@ async fn check(client: &Client, endpoint: String) -> Health {
 async fn find_problem(client: &Client) -> Option<(String, Duration)> {
     let started = Instant::now();
     let request = RangeRequest { key: "health".into(), ..RangeRequest::default() };
-    match client.range(request).await {
-        Ok(_) => {}
+    let (mut client, mut read) = (client.clone(), client.range(request).await.map(drop));
+    if read.as_ref().is_err_and(Error::is_of_eventual_keyspace) {
+        read = client.data().get_response("health").await.map(drop);
+        // An eventual keyspace has no alarms of its own.
+        client = client.keyspace(DEFAULT_KEYSPACE).expect("a valid name");
+    }
+    match read {
+        Ok(()) => {}
         // This refusal also needs a quorum.
         Err(error) if error.is("etcdserver: permission denied") => {}
         Err(error) => return Some((error.to_string(), started.elapsed())),

@@ -26,7 +26,7 @@ enum Command {
     #[command(after_help = "Example:\n  quorate id next --count 1000")]
     Next {
         /// The number of ids, at most 100000
-        #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+        #[arg(long, default_value_t = 1, value_parser = parse_count)]
         count: u32,
     },
     /// Print the time, the worker and the sequence of ids
@@ -57,6 +57,11 @@ struct LayoutChange {
     /// Bits that count the ids of one member in one unit of time
     #[arg(long)]
     sequence_bits: Option<u32>,
+}
+
+/// The member refuses a count above its limit.
+fn parse_count(text: &str) -> Result<u32, &'static str> {
+    text.parse().ok().filter(|count| *count > 0).ok_or("ask for 1 to 100000 ids")
 }
 
 fn parse_epoch(text: &str) -> Result<u64, String> {

@@ -1,12 +1,11 @@
 //! `service`: registers, lists, resolves and watches services.
 
-use std::time::Duration;
-
 use quorate_client::native::{
     DiscoveryDeregisterRequest, DiscoveryListRequest, DiscoveryRegisterRequest,
     DiscoveryResolveRequest, DiscoveryResolveResponse, DiscoveryUpdateCheckRequest,
     HealthCheckDefinition, HealthStatus, ServiceInstance, ServiceSummary,
 };
+use quorate_store::DEFAULT_KEYSPACE;
 use serde_json::{Value, json};
 
 use super::failure::Failure;
@@ -55,6 +54,7 @@ enum Command {
 }
 
 #[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("checks").args(["check", "ttl", "command"]).multiple(true))]
 struct Register {
     /// The name of the service
     service: String,
@@ -80,19 +80,19 @@ struct Register {
     #[arg(long, value_name = "URL")]
     check: Vec<String>,
     /// The instance is critical unless it has sent a heartbeat within this time
-    #[arg(long, value_parser = milliseconds)]
+    #[arg(long, value_parser = period)]
     ttl: Option<u64>,
     /// The time between two probes [default: 500ms]
-    #[arg(long, value_parser = milliseconds)]
+    #[arg(long, value_parser = period, requires = "checks")]
     interval: Option<u64>,
     /// The time that a probe may take [default: 1s]
-    #[arg(long, value_parser = milliseconds)]
+    #[arg(long, value_parser = milliseconds, requires = "checks")]
     timeout: Option<u64>,
     /// Failed probes in a row after which the instance is critical
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     failures: u32,
     /// Remove the instance when it was critical for this time
-    #[arg(long, value_parser = milliseconds)]
+    #[arg(long, value_parser = milliseconds, requires = "checks")]
     deregister_after: Option<u64>,
     /// Accept any certificate of a checked target
     #[arg(long)]
@@ -150,8 +150,17 @@ fn label(text: &str) -> Result<(String, String), String> {
 }
 
 fn milliseconds(text: &str) -> Result<u64, String> {
-    let time = Some(parse_duration(text)?).filter(|time| *time >= Duration::from_millis(1));
-    Ok(time.ok_or("the time must be at least 1ms")?.as_millis().try_into().unwrap_or(u64::MAX))
+    at_least(1, text)
+}
+
+/// A TTL, or the time between two probes.
+fn period(text: &str) -> Result<u64, String> {
+    at_least(quorate_discovery::MIN_INTERVAL_MS, text)
+}
+
+fn at_least(minimum_ms: u64, text: &str) -> Result<u64, String> {
+    let time = parse_duration(text)?.as_millis().try_into().unwrap_or(u64::MAX);
+    if time < minimum_ms { Err(format!("the minimum is {minimum_ms} ms")) } else { Ok(time) }
 }
 
 impl From<Register> for DiscoveryRegisterRequest {
@@ -208,7 +217,14 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     if matches!(output.format, Format::Fields | Format::Protobuf) {
         return Err(output.unsupported());
     }
-    let client = global.client()?;
+    // The variable QUORATE_KEYSPACE is meant for the other commands of a shell.
+    let is_named = |name: &&str| std::env::var("QUORATE_KEYSPACE").as_deref() != Ok(*name);
+    if global.keyspace()?.filter(is_named).is_some_and(|name| name != DEFAULT_KEYSPACE) {
+        return Err(Failure::arguments(
+            "the cluster has one catalogue of services, in the default keyspace: leave out --keyspace",
+        ));
+    }
+    let client = global.client_of_cluster()?;
     match arguments.command {
         Command::Register(register) => {
             let answer = client.service_register((*register).into()).await?;

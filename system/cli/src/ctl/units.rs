@@ -30,7 +30,10 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
             "m" => 60.0,
             "h" => 3600.0,
             "" => return Err(format!("missing unit in duration {text:?}; write for example 5s")),
-            unit => return Err(format!("unknown unit {unit:?} in duration {text:?}")),
+            unit => {
+                let hint = "use ms, s, m or h, for example 720h for 30 days";
+                return Err(format!("unknown unit {unit:?} in duration {text:?}; {hint}"));
+            }
         };
         total += number * seconds;
         rest = &rest[letters..];
@@ -139,6 +142,7 @@ mod tests {
         for bad in ["5", "", "s", "5x", "-1s", "1e5h", "9999999999999999999h"] {
             assert!(parse_duration(bad).is_err(), "{bad}");
         }
+        assert!(parse_duration("30d").unwrap_err().ends_with("720h for 30 days"));
         for (nanos, text) in [
             (0, "0s"),
             (850, "850ns"),

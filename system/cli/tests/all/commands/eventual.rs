@@ -60,6 +60,7 @@ fn values_are_written_and_printed_in_the_usual_formats() {
     ] {
         assert_eq!(member.prints(&format!("{line} --keyspace carts"), ""), expected, "{line}");
     }
+    assert_eq!(member.run(&["endpoint", "health", "--keyspace", "carts"], "").0, 0);
 }
 
 #[test]

@@ -100,6 +100,9 @@ async fn a_service_is_registered_found_by_dig_and_killed() {
         ("register a --check ftp://x", "must begin with http://"),
         ("register a --check tcp://x", "is not HOST:PORT"),
         ("register a --ttl 5ms", "the minimum is 100 ms"),
+        ("register a --ttl 0s", "the minimum is 100 ms"),
+        ("register a --deregister-after 1m", "--check"),
+        ("list --keyspace other", "leave out --keyspace"),
         ("register a --lease 5", "lease not found"),
         ("register a -- true", "--enable-command-checks"),
     ];
@@ -108,6 +111,12 @@ async fn a_service_is_registered_found_by_dig_and_killed() {
     }
     has(&service(&cluster, "deregister web-8081").await.unwrap(), &["deregistered web-8081"]);
     has(&dig(port, "web.service.consul").await, &["NXDOMAIN"]);
+
+    let client = cluster.client().await;
+    client.write("/quorate/services/n1/instances/web-8080", "damaged").await;
+    service(&cluster, "deregister web-8080").await.unwrap();
+    let left = client.range(prefix("/quorate/services/n1/")).await.unwrap().kvs;
+    assert!(keys(&left).iter().all(|key| !key.contains("web")), "{left:?}");
 }
 
 #[tokio::test]

@@ -30,6 +30,7 @@ async fn every_interface_returns_ids_of_the_chosen_layout() {
     ] {
         assert!(id(line).failed(1).contains(why), "{line}: {:?}", id(line));
     }
+    assert!(id("next --count 0").err.contains("ask for 1 to 100000 ids"));
     let decoded = id("decode 1541815603606036480").ok();
     assert!(decoded.ends_with("  2022-06-28T16:07:40.105Z  378     0\n"), "{decoded}");
     let chosen = id("layout --epoch 2026-01-01 --worker-bits 6").ok();

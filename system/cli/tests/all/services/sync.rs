@@ -133,6 +133,17 @@ async fn a_semaphore_is_fair_and_fences_its_holders() {
     holder.signal(Signal::TERM);
     holder.code();
 
+    // SIGTERM ends the program and frees the permit at once, long before the lease would end.
+    shell.write("long", "trap 'echo ended > long.log; exit 5' TERM; echo begun > long.log; for i in $(seq 900); do sleep 0.1; done");
+    for (line, log, text) in [("", "plain.log", "permit 0"), ("-- sh long", "long.log", "begun")] {
+        let mut holder =
+            shell.start("plain.log", &format!("semaphore s --limit 1 --ttl 600 {line}"));
+        shell.until_has(log, text);
+        holder.signal(Signal::TERM);
+        assert_eq!(holder.code(), Some(if line.is_empty() { 0 } else { 5 }));
+        until_keys(&shell, "/quorate/semaphore/", 0);
+    }
+
     // An unused semaphore takes a new limit. A paused holder loses its permit, and learns of the loss.
     let mut paused = shell.start("paused", "semaphore s --limit 2 --ttl 3");
     shell.until_has("paused", "permit 0");
