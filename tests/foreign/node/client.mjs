@@ -20,15 +20,21 @@ const {
 const LIMIT = 50_000;
 
 const hosts = process.argv[2].split(",").map((host) => `http://${host}`);
-const connect = (auth) => new Etcd3({ hosts, auth });
+/** @param {etcd3.IOptions["auth"]} [user] */
+const connect = (user) => new Etcd3({ hosts, auth: user });
 
-// The next of an emitter's events.
+/**
+ * The next of an emitter's events.
+ * @param {import("node:events").EventEmitter} emitter
+ * @param {string} name
+ */
 const next = (emitter, name) =>
   new Promise((resolve, reject) => {
     emitter.once(name, resolve);
     if (name !== "error") emitter.once("error", reject);
   });
 
+/** @param {etcd3.Etcd3} client */
 async function kv(client) {
   await client.put("node/kv/a").value("one");
   assert.equal(await client.get("node/kv/a").string(), "one");
@@ -47,15 +53,17 @@ async function kv(client) {
   assert.equal(await client.get("node/kv/a").string(), null);
 }
 
+/** @param {etcd3.Etcd3} client */
 async function lease(client) {
-  const lease = client.lease(5);
-  await lease.put("node/lease").value("bound");
-  await next(lease, "keepaliveSucceeded");
+  const held = client.lease(5);
+  await held.put("node/lease").value("bound");
+  await next(held, "keepaliveSucceeded");
   assert.equal(await client.get("node/lease").string(), "bound");
-  await lease.revoke();
+  await held.revoke();
   assert.equal(await client.get("node/lease").string(), null);
 }
 
+/** @param {etcd3.Etcd3} client */
 async function watch(client) {
   const watcher = await client.watch().prefix("node/watch/").create();
   const put = next(watcher, "put");
@@ -67,6 +75,7 @@ async function watch(client) {
   await watcher.cancel();
 }
 
+/** @param {etcd3.Etcd3} client */
 async function lock(client) {
   const held = client.lock("node/lock");
   await held.acquire();
@@ -75,16 +84,17 @@ async function lock(client) {
   assert.equal(await client.lock("node/lock").do(async () => "inside"), "inside");
 }
 
+/** @param {etcd3.Etcd3} client */
 async function election(client) {
-  const election = client.election("node/election", 5);
-  const first = election.campaign("first");
+  const office = client.election("node/election", 5);
+  const first = office.campaign("first");
   await first.wait();
-  assert.equal(await election.leader(), "first");
-  const observer = await election.observe();
-  const second = election.campaign("second");
+  assert.equal(await office.leader(), "first");
+  const observer = await office.observe();
+  const second = office.campaign("second");
   const elected = next(second, "elected");
   const told = new Promise((resolve) =>
-    observer.on("change", (value) => (value === "second" ? resolve() : undefined)),
+    observer.on("change", (value) => (value === "second" ? resolve(value) : undefined)),
   );
   await first.resign();
   await elected;
@@ -93,6 +103,7 @@ async function election(client) {
   await second.resign();
 }
 
+/** @param {etcd3.Etcd3} client */
 async function auth(client) {
   const root = await client.user("root").create("rootpw");
   const everything = await client.role("root").create();
@@ -117,7 +128,7 @@ async function auth(client) {
   const roots = connect({ username: "root", password: "rootpw" });
   try {
     await hers.put("node/auth/k").value("1");
-    await assert.rejects(hers.put("elsewhere").value("1"), EtcdPermissionDeniedError);
+    await assert.rejects(hers.put("elsewhere").value("1").exec(), EtcdPermissionDeniedError);
     await assert.rejects(hers.getAll().strings(), EtcdPermissionDeniedError);
     await assert.rejects(hers.user("bob").create("pw"), EtcdPermissionDeniedError);
     const held = hers.lease(8);
@@ -145,6 +156,7 @@ async function auth(client) {
   await eventually(async () => (await client.get("node/auth/k").string()) === "2");
 }
 
+/** @param {() => Promise<boolean>} probe */
 async function eventually(probe) {
   let last;
   for (let tries = 0; tries < 20; tries++) {
@@ -158,6 +170,7 @@ async function eventually(probe) {
   throw last ?? new Error("it never came");
 }
 
+/** @type {Record<string, (client: etcd3.Etcd3) => Promise<void>>} */
 const checks = { kv, lease, watch, lock, election, auth };
 
 let failed = false;
@@ -168,7 +181,7 @@ for (const name of process.argv.slice(3)) {
     await Promise.race([checks[name](client), late]);
     console.log(`ok ${name}`);
   } catch (error) {
-    console.log(`FAILED ${name}: ${error.stack ?? error}`);
+    console.log(`FAILED ${name}: ${error instanceof Error ? error.stack : error}`);
     failed = true;
   } finally {
     client.close();

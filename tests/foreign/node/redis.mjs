@@ -2,7 +2,7 @@
 //
 // Database 0 is eventual, and database 1 is strong. Each check prints one line, "ok NAME" or "FAILED NAME: why"; the exit code says whether all passed.
 import assert from "node:assert/strict";
-import Redis from "ioredis";
+import { Redis } from "ioredis";
 import { WatchError, createClient } from "redis";
 
 const [host, port] = process.argv[2].split(":");
@@ -21,7 +21,7 @@ async function ioredis() {
     assert.equal(await client.exists("io/never"), 0);
     const keys = [];
     for await (const some of client.scanStream({ match: "io/*" })) keys.push(...some);
-    assert.deepEqual(keys.sort(), ["io/hash", "io/hits", "io/set", "io/text"]);
+    assert.deepEqual(keys.toSorted(), ["io/hash", "io/hits", "io/set", "io/text"]);
     await client.select(1);
     await client.watch("io/n");
     assert.deepEqual(await client.multi().set("io/n", 1, "NX").incr("io/n").exec(), [[null, "OK"], [null, 2]]);
@@ -44,7 +44,7 @@ async function nodeRedis() {
     await client.hSet("node/hash", { a: 1, b: 2 });
     assert.deepEqual({ ...(await client.hGetAll("node/hash")) }, { a: "1", b: "2" });
     await client.sAdd("node/set", ["x", "y"]);
-    assert.deepEqual([...(await client.sMembers("node/set"))].sort(), ["x", "y"]);
+    assert.deepEqual([...(await client.sMembers("node/set"))].toSorted(), ["x", "y"]);
     await assert.rejects(client.multi().set("node/never", 1).exec(), /replicas that agree|EXECABORT/);
     assert.equal(await client.exists("node/never"), 0);
     await client.select(1);
@@ -63,7 +63,7 @@ for (const [name, check] of Object.entries({ ioredis, redis: nodeRedis })) {
     await check();
     console.log(`ok ${name}`);
   } catch (error) {
-    console.log(`FAILED ${name}: ${error.stack}`);
+    console.log(`FAILED ${name}: ${error instanceof Error ? error.stack : error}`);
     process.exitCode = 1;
   }
 }

@@ -129,10 +129,13 @@ fn the_go_client_passes_its_own_tests() {
 #[test]
 fn the_npm_client_works() {
     let Some(etcd3) = crate::node_etcd3::program() else { return };
-    let mut types = Command::new(etcd3.with_file_name("node_modules/.bin/tsc"));
-    let options = "--noEmit --strict --allowJs --checkJs --skipLibCheck --module nodenext --types node consul.mjs";
-    types.args(options.split(' ')).current_dir(etcd3.parent().expect("a folder"));
-    succeed(types);
+    let types = "--noEmit --strict --allowJs --checkJs --skipLibCheck --module nodenext --target es2023 --types node";
+    for (tool, options) in [("tsc", types), ("oxlint", "-D correctness -D suspicious")] {
+        let mut check = Command::new(etcd3.with_file_name("node_modules/.bin").join(tool));
+        check.args(options.split(' ')).args(["client.mjs", "consul.mjs", "redis.mjs"]);
+        check.current_dir(etcd3.parent().expect("a folder"));
+        succeed(check);
+    }
     let mut node = Command::new("node");
     node.arg(etcd3.with_file_name("consul.mjs")).arg(&addresses()[1]);
     let (passes, stdout, stderr) = run(node);
