@@ -1,4 +1,4 @@
-//! Finds dependencies that nobody uses.
+//! Finds dependencies that nobody uses, and unit tests that a manifest turns off.
 
 use super::Finding;
 use super::tree::{Tree, lines, split_comment};
@@ -57,6 +57,7 @@ impl Manifests {
             }
         }
         for (directory, manifest) in &self.members {
+            findings.extend(skipped_tests(tree, directory, manifest));
             for (kind, section) in sections(manifest) {
                 let unused = section.keys().filter(|name| !is_used(tree, directory, kind, name));
                 for name in unused {
@@ -78,6 +79,27 @@ impl Manifests {
         }
         findings
     }
+}
+
+/// The unit tests of a library with `test = false`, which never run.
+fn skipped_tests(tree: &Tree, directory: &str, manifest: &Table) -> Vec<Finding> {
+    if table(manifest, &["lib"]).and_then(|lib| lib.get("test")?.as_bool()) != Some(false) {
+        return Vec::new();
+    }
+    let (place, mut findings) = (format!("{directory}/src/"), Vec::new());
+    for (path, text) in tree.files(".rs").filter(|(path, _)| path.starts_with(&place)) {
+        let is_test = |line: &str| {
+            ["#[test]", "#[tokio::test", "#[cfg(test)]"]
+                .iter()
+                .any(|it| line.trim().starts_with(it))
+        };
+        if let Some(index) = text.lines().position(is_test) {
+            let text =
+                format!("this test never runs: remove `test = false` from {directory}/{ROOT}");
+            findings.push(Finding::new(path, index + 1, text));
+        }
+    }
+    findings
 }
 
 /// What a dependency is for.

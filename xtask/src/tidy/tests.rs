@@ -131,3 +131,12 @@ fn unused_dependencies_are_found() {
     let build = member("[target.'cfg(unix)'.build-dependencies]\n");
     finds(&[(path, &build)], "system/a/Cargo.toml:7: ", "build.rs does not use some-time");
 }
+
+#[test]
+fn unit_tests_that_never_run_are_found() {
+    let member = format!("{MEMBER}\n[lib]\ntest = false\n");
+    let source = format!("{SOURCE}#[test]\nfn f() {{}}\n");
+    let files = [("system/a/Cargo.toml", &*member), ("system/a/src/lib.rs", &*source)];
+    finds(&files, "system/a/src/lib.rs:6: ", "never runs");
+    assert_eq!((findings(&files[..1]), findings(&files[1..])), (vec![], vec![]));
+}
