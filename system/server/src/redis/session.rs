@@ -353,7 +353,7 @@ impl Session {
                 reply.bulk(now.subsec_micros().to_string());
             }
             Command::NextId(count) => server::next_ids(self.service(), count, &mut reply).await,
-            Command::Session(arguments) => self.continue_session(&arguments, &mut reply),
+            Command::Session(arguments) => self.continue_session(&arguments, &mut reply).await,
             Command::Wait { .. } => match self.open() {
                 // Replicas beyond the write quorum may have the writes, too. Nobody asks them.
                 Ok(database) => reply.integer(database.write_quorum() as i64 - 1),
@@ -366,8 +366,8 @@ impl Session {
         }
     }
 
-    fn continue_session(&mut self, arguments: &[Bytes], reply: &mut Reply<'_>) {
-        match token::continued(self.service(), &self.seen, arguments) {
+    async fn continue_session(&mut self, arguments: &[Bytes], reply: &mut Reply<'_>) {
+        match token::continued(self.service(), &self.seen, arguments).await {
             Ok(seen) => {
                 reply.bulk(seen.lock().token().to_string());
                 (self.seen, self.open) = (seen, None);

@@ -16,14 +16,18 @@ pub fn new_session(service: &Service) -> SharedSession {
 ///
 /// # Errors
 /// The reply. The session is unchanged then.
-pub fn continued(
+pub async fn continued(
     service: &Service,
     session: &SharedSession,
     arguments: &[Bytes],
 ) -> Result<SharedSession, String> {
     let refused = |error: SessionError| format!("ERR {error}");
     let (own, mut wait) = (session.lock().clone(), session.wait);
-    let (mut token, mut guarantees) = (own.token().clone(), own.guarantees);
+    // The connection may have begun before this member knew the history id.
+    let history =
+        service.host.agreed_history_id().await.map_err(|failure| format!("TRYAGAIN {failure}"))?;
+    let (mut token, mut guarantees) =
+        (SessionToken::new(history, own.token().dependencies().clone()), own.guarantees);
     let (given, options) = arguments.split_at(arguments.len() % 2);
     if let Some(given) = given.first() {
         let given: SessionToken = String::from_utf8_lossy(given).parse().map_err(refused)?;
@@ -45,8 +49,7 @@ pub fn continued(
             }
         }
     }
-    let mut session =
-        SharedSession::resume(service.host.history_id(), &token, guarantees).map_err(refused)?;
+    let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
     session.wait = wait;
     service.host.shorten(&session);
     Ok(session)
