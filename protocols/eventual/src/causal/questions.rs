@@ -103,8 +103,7 @@ impl<E: Engine> CausalReplica<E> {
         }
         let mut waiting = VecDeque::new();
         for answer in std::mem::take(&mut self.questions.unconfirmed) {
-            let is_durable =
-                self.is_durable(answer.ticket) || mutant!(CAUSAL_941_ANSWERED_BEFORE_DISK);
+            let is_durable = self.is_durable(answer.ticket);
             if is_durable && answer.write.is_none_or(|(dot, acks)| self.has_quorum(dot, acks)) {
                 self.questions.answers.push_back((answer.id, answer.told));
             } else if answer.deadline <= now {
@@ -167,7 +166,7 @@ impl<E: Engine> CausalReplica<E> {
         }
         // An operation that changes nothing may have read a write that is not durable yet.
         let told = Told::InSession { told: Box::new(told), seen, lost };
-        if writes && !self.pending.is_empty() {
+        if writes && !self.pending.is_empty() && !mutant!(CAUSAL_941_ANSWERED_BEFORE_DISK) {
             let (ticket, deadline) = (out.last_ticket(), now + self.config.timeout);
             self.questions.unconfirmed.push_back(Unconfirmed { id, told, ticket, write, deadline });
         } else {

@@ -1,0 +1,35 @@
+# The disk of node 1 is slow. Until it has the write, the client has no answer and node 2 hears nothing.
+(nodes 2 owners=12)
+(run 1ms)
+journal 1 hold
+put 1 k a
+run 10ms
+expect 2 k=none
+crash 1
+(restart 1)
+(run 1ms)
+---
+n1 writes #3 b"\x0b\x02\x01k\x01\x0c\x01\x01\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01a\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\x01\x1b\x01k\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01\0\x0e\x0c\x01\x01\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01a\0\x01\n\x01\x0e\x01\x01\x01\x01B\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01"
+as expected
+n1 crashed
+
+# The disk of node 2 is slow. Node 2 confirms nothing, so the write stays in the log of node 1, and node 2 fetches it after a crash.
+journal 2 hold
+put 1 k b
+run 150ms
+expect 1 unconfirmed=1
+crash 2
+(restart 2)
+(run 400ms)
+expect 2 k=b
+---
+n1 writes #2 b"\x0b\x02\x01k\x01\x0c\x01\x01\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\x01\x1b\x01k\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01\0\x0e\x0c\x01\x01\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01b\0\x01\n\x01\x0e\x01\x01\x01\x01B\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01"
+n1 → n2 Causal(Updates n1.1 after []) @0
+n1 Told { id: 1, told: InSession { told: Answer(Done(true)), seen: Dependencies({1: [n1.1]}), lost: [] } }
+n2 ← n1 Causal(Updates n1.1 after []) @0
+n2 writes #3 b"\x0b\x02\x01k\x01\x0c\x01\x01\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\x01\x1b\x01k\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01\0\x0e\x0c\x01\x01\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01b\0\x01\n\x01\x0e\x01\x01\x01\x01B\x80\xb6\xa1\x91\xc6\xd1\x01\0\x01"
+n1 → n2 Causal(Frontier [n1.1]) @0
+n2 ← n1 Causal(Frontier [n1.1]) @0
+as expected
+n2 crashed
+as expected
