@@ -6,7 +6,8 @@ use super::sessions::{COUNTER, Sessions, keyspace_id, number};
 use super::{CausalKeyspaceLab, TwoKeyspaces};
 use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId};
-use quorate_causal::Guarantees;
+use quorate_causal::{Dependencies, Guarantees};
+use quorate_clock::VectorClock;
 use quorate_eventual::{
     Ask, Event, KeyState, Node, Question, Request, Told, Value, read, read_range,
 };
@@ -114,6 +115,26 @@ fn ask(world: &mut World, client: u64, (id, keyspace): (NodeId, usize)) {
     answered(world, id, Told::State(state));
 }
 
+/// Checks that some replica has on its disk what an answer names. The check needs all members up, and all their replicas complete.
+fn check_durable(world: &World, keyspace: usize, told: &Told) -> Result<(), Violation> {
+    let Told::InSession { seen, .. } = told else { return Ok(()) };
+    let mut durable = VectorClock::default();
+    for id in world.nodes() {
+        match node(world, id, keyspace).map(|node| (node.store(), node.progress())) {
+            Some((None, _)) => {}
+            Some((_, Some(progress))) => durable.merge(progress.applied()),
+            None | Some((Some(_), None)) => return Ok(()),
+        }
+    }
+    let mut named = seen.get(keyspace_id(keyspace)).into_iter().flat_map(VectorClock::newest);
+    match named.find(|dot| dot.node != Dependencies::POSITION && !durable.contains(*dot)) {
+        Some(dot) => {
+            Err(Violation::new("acknowledged-writes-survive", format!("{dot} is on no disk")))
+        }
+        None => Ok(()),
+    }
+}
+
 fn answered(world: &mut World, id: u64, told: Told) {
     let is_served = told != Told::Unknown && !told.is_refusal();
     world.count(match told {
@@ -187,7 +208,10 @@ impl Workload for CausalKeyspaceLab {
 
     fn handle_event(world: &mut World, node: NodeId, (keyspace, event): (usize, MemberEvent)) {
         match event {
-            MemberEvent::Node(Event::Told { id, told }) => answered(world, id, told),
+            MemberEvent::Node(Event::Told { id, told }) => {
+                world.check(check_durable(world, keyspace, &told));
+                answered(world, id, told);
+            }
             MemberEvent::Node(Event::WrongClock { .. } | Event::Replicated { .. }) => {}
             MemberEvent::Propose(change) => world.load.operators[keyspace].apply(change),
             MemberEvent::Arrived(from, id, message) => {
