@@ -57,6 +57,7 @@ pub fn run_kinds(mutant: &Mutant, budget: Budget) -> Vec<(RunKind, u64)> {
             vec![raft, (RunKind::ServerWithChanges, budget.worlds)]
         }
         323 | 324 | 350..400 => vec![(RunKind::ServerWithKeyspaces, budget.worlds)],
+        900..910 => vec![(RunKind::ServerWithReadReplicas, budget.worlds)],
         0..200 => {
             vec![(RunKind::RaftSimulation, budget.worlds), (RunKind::Schedule, budget.schedules)]
         }

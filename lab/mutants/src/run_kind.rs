@@ -24,6 +24,8 @@ pub enum RunKind {
     ServerWithChanges,
     /// The simulation of whole members with many keyspaces, which are created, moved and deleted.
     ServerWithKeyspaces,
+    /// The same, with read replicas and reads of bounded staleness.
+    ServerWithReadReplicas,
     /// Five Raft members with randomly chosen steps.
     Schedule,
     /// The simulation of another protocol, by its name.
@@ -55,6 +57,7 @@ impl RunKind {
             RunKind::RaftWithChanges => "raft world with changes",
             RunKind::ServerWithChanges => "server world with changes",
             RunKind::ServerWithKeyspaces => "server world with keyspaces",
+            RunKind::ServerWithReadReplicas => "server world with read replicas",
             RunKind::Schedule => "schedule",
             RunKind::Protocol(name) => name,
         }
@@ -72,6 +75,10 @@ impl RunKind {
                 simulation(runner::run::<Replica<Node>>(Plan::moving(seed, 8)))
             }
             RunKind::ServerWithKeyspaces => {
+                simulation(runner::run::<Replica<Node>>(Plan::crowded(seed, 3 + seed % 3)))
+            }
+            RunKind::ServerWithReadReplicas => {
+                let seed = 101 + 2 * seed;
                 simulation(runner::run::<Replica<Node>>(Plan::crowded(seed, 3 + seed % 3)))
             }
             RunKind::Schedule => schedule(seed),

@@ -15,7 +15,7 @@ const BY_SIMULATION: [u32; 6] = [149, 206, 322, 340, 341, 342];
 const SEEDS: Budget = Budget { schedules: 0, worlds: 10 };
 
 /// Mutants of keyspaces that move. Simulations with many keyspaces must find each of them within a hundred seeds.
-const BY_KEYSPACES: [u32; 5] = [323, 324, 354, 355, 357];
+const BY_KEYSPACES: [u32; 9] = [323, 324, 354, 355, 357, 900, 901, 902, 903];
 
 /// A mutant that needs more than a hundred simulations: only the full search runs it.
 const BY_MANY_SIMULATIONS: u32 = 343;
@@ -56,7 +56,7 @@ fn with_stories() -> impl Iterator<Item = &'static Mutant> {
     let by_simulation = |id: &u32| {
         BY_SIMULATION.contains(id) || BY_KEYSPACES.contains(id) || *id == BY_MANY_SIMULATIONS
     };
-    let all = mutants::all().into_iter().filter(|mutant| mutant.id < 400);
+    let all = mutants::all().into_iter().filter(|mutant| matches!(mutant.id, ..400 | 900..920));
     all.filter(move |mutant| !by_simulation(&mutant.id) && rule(mutant).is_none())
 }
 

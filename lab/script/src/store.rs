@@ -16,6 +16,7 @@
 //! | `auth on`, `auth user u`, `auth role r`, `auth grant u r`, `auth allow r read a z`, … | users and roles, see `words.rs` |
 //! | any write with `as=u` or `as=u@3` | on behalf of this user, authenticated at that auth revision |
 //! | any write with `op=n2/1` | with this operation id: a duplicate of an applied operation is ignored |
+//! | `put`, `del` or `txn` with `client=7 seq=100 [now=101]` | with a client's operation id, received at the time `now`; both times are seconds |
 //! | `term 2` | sets the term of the following entries |
 //! | `range a [z] [rev= limit= keys_only= count_only= sort=mod/descend min_mod= max_mod=]` | reads |
 //! | `watch w a [z] [from=3 noput=true nodelete=true]`, `poll w [budget=1]` | creates a watcher; gets its next events |
@@ -110,7 +111,8 @@ impl StoreStory {
                     None => quorate_store::OpId::default(),
                 };
                 let caller = words::caller(args, self.view.auth().revision())?;
-                let command = Command { id, caller, action: words::action(args)? };
+                let command =
+                    Command { id, caller, action: words::once(args, words::action(args)?)? };
                 self.log.push((self.term, command));
                 self.apply_next()
             }

@@ -7,6 +7,7 @@
 //!
 //! Each client uses one keyspace at a time. It moves to another one now and then, and when its keyspace is deleted.
 
+pub(crate) mod bounded;
 mod guards;
 mod leases;
 mod observed;
@@ -437,7 +438,8 @@ fn acknowledge(world: &mut Server, node: NodeId, id: OpId, revision: Option<i64>
             let detail = format!("{node} acknowledges {id:?}, which was never applied");
             return world.fail(Violation::new("operation-applied-once", detail));
         };
-        world.load.observed(group).acknowledge(revision);
+        let now = world.now;
+        world.load.observed(group).acknowledge(now, revision);
         let grant = (id.origin << 20 | id.seq) as i64;
         if world.load.model(group).leases().any(|lease| lease == grant) {
             record_lifetime(world, group, grant, &began, TTL);

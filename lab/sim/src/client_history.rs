@@ -104,6 +104,7 @@ impl ClientHistory {
             | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
+            | Action::Once(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

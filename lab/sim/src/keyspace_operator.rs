@@ -70,9 +70,24 @@ fn choose(world: &mut ServerWorld) -> KeyspaceChange {
             let before = &world.load.catalogue().keyspaces().live()[&id].members;
             let before = before.iter().copied().collect();
             world.load.keyspace_operator.moved = Some((id, before));
-            KeyspaceChange::Move { id, members: some_members(world) }
+            match world.plan.read_replicas {
+                true => with_read_replicas(world, id),
+                false => KeyspaceChange::Move { id, members: some_members(world) },
+            }
         }
     }
+}
+
+/// A move after which some members do not vote. Every third one only changes the roles of the present members.
+fn with_read_replicas(world: &mut ServerWorld, id: u64) -> KeyspaceChange {
+    let mut members = match world.dice.below(3) {
+        0 => world.load.catalogue().keyspaces().live()[&id].members.iter().copied().collect(),
+        _ => some_members(world),
+    };
+    let count = world.dice.between(1, members.len() as u64);
+    let pick = |_| members.remove(world.dice.below(members.len() as u64) as usize);
+    let voters = (0..count).map(pick).collect();
+    KeyspaceChange::MoveWithReadReplicas { id, voters, read_replicas: members }
 }
 
 /// Members for a keyspace: one at least.
@@ -113,6 +128,7 @@ pub fn applied(world: &mut ServerWorld, command: &Command, outcome: Option<&Outc
         }
         KeyspaceChange::Alter { .. } => world.count("keyspaces altered"),
         KeyspaceChange::Move { .. } => world.count("keyspaces moved"),
+        KeyspaceChange::MoveWithReadReplicas { .. } => world.count("read replicas chosen"),
         KeyspaceChange::Settle { .. } | KeyspaceChange::Reach { .. } => {
             world.count("keyspaces settled");
         }

@@ -198,6 +198,7 @@ impl Machine for Node {
             Event::ReadReady { tokens, index } => {
                 joining::admitted(world, node, &tokens, index);
                 client::admitted(world, node, &tokens, index);
+                client::bounded::admitted(world, node, group, &tokens, index);
             }
             Event::ReadFailed { tokens } => {
                 joining::refused(world, node, &tokens);
@@ -291,6 +292,7 @@ impl Machine for Node {
 
     fn tick(world: &mut ServerWorld, client: u64) {
         client::tick(world, client);
+        client::bounded::tick(world);
     }
 
     fn finished(world: &ServerWorld) -> bool {

@@ -98,6 +98,8 @@ pub struct Plan {
     pub keyspaces: u64,
     /// The mean time between two changes of the keyspaces.
     pub keyspace_pause: Duration,
+    /// Keyspaces get read replicas, and clients read with bounded staleness.
+    pub read_replicas: bool,
 }
 
 /// The least time without a leader before a member campaigns.
@@ -172,6 +174,7 @@ impl Plan {
             leases: true,
             guards: false,
             keyspaces: 0,
+            read_replicas: false,
             keyspace_pause: Duration::from_millis(200),
         }
     }
@@ -200,9 +203,12 @@ impl Plan {
 
     /// The plan of a seed for whole servers with at most 1, 3 or 20 keyspaces at a time. A single keyspace moves so often that messages of copies that are gone
     /// still arrive when their members keep it again.
+    ///
+    /// The odd seeds above 100 have read replicas. The first hundred seeds are those in which the mutants of moves must be found.
     pub fn crowded(seed: u64, nodes: u64) -> Plan {
         let most = [1, 3, 20][seed as usize % 3];
         let mut plan = Plan::draw(seed, nodes, Sabotage::None).with_keyspaces(most);
+        plan.read_replicas = seed >= 100 && seed % 2 == 1;
         if most == 1 {
             plan.keyspace_pause /= 5;
             plan.rates.late *= 5;

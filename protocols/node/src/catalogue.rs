@@ -346,7 +346,10 @@ impl Follower {
             let request = Request::Raft(raft::Request::BeginTerm);
             return self.ask(group, Step::Request { group, request });
         }
-        let desired = |id: &u64| DesiredMember { id: NodeId(*id), learner: false };
+        let desired = |id: &u64| DesiredMember {
+            id: NodeId(*id),
+            learner: keyspace.read_replicas.contains(id) && !mutant!(NODE_902_READ_REPLICAS_VOTE),
+        };
         let members: Vec<DesiredMember> = keyspace.members.iter().map(desired).collect();
         let told = (led.term, members.clone());
         if self.told.get(&group) != Some(&told) {
@@ -356,8 +359,9 @@ impl Follower {
                 request: Request::Direct { term: led.term, members },
             });
         }
-        let voters = keyspace.members.iter().copied().map(NodeId);
-        let is_reached = led.settled.as_ref() == Some(&Membership::of(voters));
+        let learners = keyspace.read_replicas.iter().copied().map(NodeId).collect();
+        let voters = Membership::of(keyspace.voters().into_iter().map(NodeId));
+        let is_reached = led.settled == Some(Membership { learners, ..voters });
         let reached = Step::Propose { group: GroupId(0), change: reached(keyspace) };
         is_reached.then(|| self.ask(group, reached)).flatten()
     }

@@ -16,6 +16,7 @@
 //! - [`catalogue`]: which groups a member opens and removes.
 //! - [`placement`]: which members keep a keyspace, and what moves next.
 //! - [`strict`]: which membership changes are refused as unsafe.
+//! - [`Freshness`]: how old the state of a member can be.
 //!
 //! [`Protocol`]: quorate_base::Protocol
 //! [`NodeId`]: quorate_base::NodeId
@@ -23,6 +24,7 @@
 #![forbid(unsafe_code)]
 
 pub mod catalogue;
+mod freshness;
 pub mod learning;
 mod message;
 #[doc(hidden)]
@@ -34,6 +36,7 @@ pub mod placement;
 pub mod strict;
 mod strong;
 
+pub use freshness::Freshness;
 pub use message::{
     Ask, Config, DesiredMember, Event, GroupId, LeaseChange, Message, Opening, Request, Tagged,
 };

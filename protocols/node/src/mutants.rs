@@ -35,4 +35,10 @@ quorate_base::mutants! {
         "A member that keeps a keyspace again votes in later terms before it has the entries that its former copy acknowledged.";
     NODE_360_NEVER_GONE = 360, "keyspaces", "liveness",
         "A member that is chosen again while it removes its former copy waits for ever until the catalogue calls the copy gone.";
+    FRESH_900_COUNTS_BEFORE_APPLY = 900, "read replicas", "staleness-is-bounded",
+        "A member calls its state fresh when it gets a read index, before it has applied that index.";
+    FRESH_901_ANY_BATCH_CONFIRMS = 901, "read replicas", "staleness-is-bounded",
+        "A member that catches up calls its state fresh after the first batch of entries.";
+    NODE_902_READ_REPLICAS_VOTE = 902, "read replicas", "liveness, settled-keyspaces-stay",
+        "A leader promotes the read replicas of its keyspace like members that join it.";
 }

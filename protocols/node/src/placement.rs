@@ -13,6 +13,9 @@
 //! 4. If there are fewer members than replicas, a draining member keeps the keyspace.
 //! 5. At most [`MAX_MOVES`] keyspaces move at the same time. Those that lack replicas come first.
 //!
+//! These rules concern the voters. The read replicas of a keyspace are the further owners that it would have with more replicas. They never take a member that is
+//! needed as a voter, and no move waits for them.
+//!
 //! A leaderless keyspace uses all members: the ring names the owners of each partition ([`Placement::next_layout`]).
 
 use quorate_base::NodeId;
@@ -75,23 +78,20 @@ impl Placement {
         members
     }
 
-    /// The next members of a keyspace, ascending, if it has to move. `up` has the members that answer.
+    /// The next voters of a keyspace, ascending, if it has to move. `up` has the members that answer.
     pub fn next(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<Vec<u64>> {
         if keyspace.kind.is_leaderless() {
             return None;
         }
-        let mut members = self.present(keyspace);
-        let some_removed = members.len() < keyspace.members.len();
-        let is_majority = |members: &[u64], of: usize| {
-            members.iter().filter(|id| up.contains(id)).count() * 2 > of
-        };
+        let (voters, mut members) = (keyspace.voters(), self.present(keyspace));
+        let some_removed = members.len() < voters.len();
         let may_move = match keyspace.moves {
             // The group may not have reached the removed member yet, and then does not need it.
             true => {
                 some_removed
                     && Placement::holders(keyspace).any(|id| self.members.contains_key(&id))
             }
-            false => is_majority(&members, keyspace.members.len()),
+            false => is_majority(&members, voters.len(), up),
         };
         if !may_move {
             return None;
@@ -113,7 +113,45 @@ impl Placement {
             }
         }
         next.sort_unstable();
-        (next != keyspace.members && is_majority(&next, next.len())).then_some(next)
+        (next != voters && is_majority(&next, next.len(), up)).then_some(next)
+    }
+
+    /// The read replicas of a keyspace with these voters, ascending. A read replica that is down stays, and a draining one leaves also without a successor.
+    pub fn read_replicas(
+        &self,
+        keyspace: &Keyspace,
+        voters: &[u64],
+        up: &BTreeSet<u64>,
+    ) -> Vec<u64> {
+        let wanted = keyspace.settings.read_replicas as usize;
+        if wanted == 0 {
+            return Vec::new();
+        }
+        let owners = self.owners(&keyspace.name, replicas(keyspace) + wanted);
+        let ring = self.ring.preference_list(Position::of(keyspace.name.as_bytes()));
+        let mut chosen: Vec<u64> = ring.map(|node| node.0).collect();
+        let has_copy = |id: &u64| keyspace.members.contains(id);
+        let can_join = |id: &u64| up.contains(id) && !is_removing(keyspace, *id);
+        chosen.retain(|id| !voters.contains(id) && (has_copy(id) || can_join(id)));
+        chosen.sort_by_key(|id| (!owners.contains(id), !has_copy(id)));
+        chosen.truncate(wanted);
+        chosen.sort_unstable();
+        chosen
+    }
+
+    /// The next move of a strong keyspace, for its voters or for its read replicas.
+    fn next_move(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<KeyspaceChange> {
+        let (id, current) = (keyspace.id, keyspace.voters());
+        let may_move = !keyspace.moves && is_majority(&self.present(keyspace), current.len(), up);
+        let voters = self.next(keyspace, up).or(may_move.then(|| current.clone()))?;
+        let read_replicas = self.read_replicas(keyspace, &voters, up);
+        if voters == current && read_replicas == keyspace.read_replicas {
+            return None;
+        }
+        Some(match read_replicas.is_empty() {
+            true => KeyspaceChange::Move { id, members: voters },
+            false => KeyspaceChange::MoveWithReadReplicas { id, voters, read_replicas },
+        })
     }
 
     /// The owners of each partition of a keyspace. A partition has fewer than `replicas` only if fewer members take keyspaces.
@@ -155,10 +193,10 @@ impl Placement {
 
     /// The change of the catalogue that begins the next move of a keyspace of any kind.
     pub fn change(&self, keyspace: &Keyspace, up: &BTreeSet<u64>) -> Option<KeyspaceChange> {
-        let id = keyspace.id;
-        let assign =
-            self.next_layout(keyspace, up).map(|layout| KeyspaceChange::Assign { id, layout });
-        assign.or_else(|| Some(KeyspaceChange::Move { id, members: self.next(keyspace, up)? }))
+        if !keyspace.kind.is_leaderless() {
+            return self.next_move(keyspace, up);
+        }
+        Some(KeyspaceChange::Assign { id: keyspace.id, layout: self.next_layout(keyspace, up)? })
     }
 
     /// The number of keyspaces that are being copied.
@@ -208,7 +246,7 @@ impl Placement {
     /// Why a member keeps a keyspace, for an operator.
     pub fn reason(&self, keyspace: &Keyspace, member: u64) -> String {
         let Some(place) = self.members.get(&member) else {
-            let has_majority = self.present(keyspace).len() * 2 > keyspace.members.len();
+            let has_majority = self.present(keyspace).len() * 2 > keyspace.voters().len();
             return match has_majority || keyspace.moves || keyspace.kind.is_leaderless() {
                 true => "it was removed from the cluster, and is replaced next".to_owned(),
                 false => "it was removed from the cluster, and the others are no majority: the keyspace is lost".to_owned(),
@@ -221,6 +259,9 @@ impl Placement {
             "" => String::new(),
             zone => format!(" in zone {zone}"),
         };
+        if keyspace.read_replicas.contains(&member) {
+            return format!("read replica{zone}, without a vote");
+        }
         if keyspace.kind.is_leaderless() && place.takes_keyspaces() {
             let share = keyspace.layout().target().share(NodeId(member));
             let state = if keyspace.moves && !keyspace.finished.contains(&member) {
@@ -251,9 +292,15 @@ impl Placement {
     /// The sentence about a keyspace that has fewer members than replicas.
     pub fn shortage(&self, keyspace: &Keyspace) -> Option<String> {
         let replicas = replicas(keyspace);
-        let found = self.owners(&keyspace.name, replicas).len();
+        let wanted = replicas + keyspace.settings.read_replicas as usize;
+        let found = self.owners(&keyspace.name, wanted).len();
+        let further = match keyspace.settings.read_replicas {
+            0 => String::new(),
+            1 => " and 1 read replica".to_owned(),
+            count => format!(" and {count} read replicas"),
+        };
         let members = if found == 1 { "member" } else { "members" };
-        (found < replicas).then(|| format!("only {found} {members} for {replicas} replicas"))
+        (found < wanted).then(|| format!("only {found} {members} for {replicas} replicas{further}"))
     }
 
     /// The members that a keyspace shall have in the end: its owners, and if they are too few, those that have it already.
@@ -267,15 +314,20 @@ impl Placement {
         wanted
     }
 
-    /// The members of a keyspace that still belong to the cluster.
+    /// The members of a keyspace that still belong to the cluster, without its read replicas.
     fn present(&self, keyspace: &Keyspace) -> Vec<u64> {
         let is_present = |id: &u64| self.members.contains_key(id);
         if keyspace.kind.is_leaderless() {
             // A move can be redirected to the members that it was leaving.
             return Placement::holders(keyspace).filter(is_present).collect();
         }
-        keyspace.members.iter().copied().filter(is_present).collect()
+        keyspace.voters().into_iter().filter(is_present).collect()
     }
+}
+
+/// True if those of `members` that are up are a majority of `all` members.
+fn is_majority(members: &[u64], all: usize, up: &BTreeSet<u64>) -> bool {
+    members.iter().filter(|id| up.contains(id)).count() * 2 > all
 }
 
 /// True for a former member that has not removed its copy yet.

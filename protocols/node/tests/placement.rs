@@ -3,8 +3,9 @@
 use quorate_base::{Dice, NodeId};
 use quorate_node::placement::{MAX_MOVES, Placement};
 use quorate_store::{
-    Action, Applier, Command, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettings, Keyspaces,
-    MemEngine, MemberPlace, MemberPlaceChange, OpId, Options, PARTITION_LEVEL, Phase,
+    Action, Applier, Command, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettings,
+    KeyspaceSettingsChange, Keyspaces, MemEngine, MemberPlace, MemberPlaceChange, OpId, Options,
+    PARTITION_LEVEL, Phase, READ_REPLICA_LEVEL,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -88,11 +89,18 @@ impl Cluster {
         let placement = self.placement();
         let up: BTreeSet<u64> = self.members.difference(&self.down).copied().collect();
         let catalogue = self.catalogue();
-        let moves = placement.moves(&catalogue, &up, PARTITION_LEVEL);
+        let moves = placement.moves(&catalogue, &up, READ_REPLICA_LEVEL);
         assert!(moves.len() <= MAX_MOVES);
         for (id, change) in &moves {
-            if let KeyspaceChange::Move { members, .. } = change {
-                self.check_step(catalogue.get(*id).unwrap(), members, &up);
+            if let KeyspaceChange::Move { members, .. }
+            | KeyspaceChange::MoveWithReadReplicas { voters: members, .. } = change
+            {
+                let keyspace = catalogue.get(*id).unwrap();
+                self.check_step(
+                    &Keyspace { members: keyspace.voters(), ..keyspace.clone() },
+                    members,
+                    &up,
+                );
             }
             self.change(change.clone());
         }
@@ -124,8 +132,8 @@ impl Cluster {
     fn may_remove(&mut self, member: u64) -> bool {
         let is_up = |id: &&u64| **id != member && !self.down.contains(id);
         self.applier.publish().unwrap().view.keyspaces().all().all(|keyspace| {
-            let others = keyspace.members.iter().filter(is_up).count();
-            !keyspace.members.contains(&member) || others * 2 > keyspace.members.len()
+            let voters = keyspace.voters();
+            !voters.contains(&member) || voters.iter().filter(is_up).count() * 2 > voters.len()
         })
     }
 
@@ -146,7 +154,15 @@ impl Cluster {
             let replicas = keyspace.settings.replicas as usize;
             let owners: BTreeSet<u64> =
                 placement.owners(&keyspace.name, replicas).into_iter().collect();
-            let members: BTreeSet<u64> = keyspace.members.iter().copied().collect();
+            let members: BTreeSet<u64> = keyspace.voters().into_iter().collect();
+            let wanted = keyspace.settings.read_replicas as usize;
+            assert_eq!(keyspace.read_replicas.len(), wanted.min(open.saturating_sub(replicas)));
+            let zone = |id| &*placement.members()[id].zone;
+            let spread: BTreeSet<&str> = keyspace.members.iter().map(zone).collect();
+            assert!(
+                spread.len() >= zones.len().min(replicas + wanted),
+                "{keyspace:?} in {spread:?}"
+            );
             assert!(owners.is_subset(&members), "{keyspace:?}: {owners:?}");
             assert_eq!(owners.len(), replicas.min(open));
             assert!(members == owners || open < replicas, "{keyspace:?}: {owners:?}");
@@ -176,6 +192,11 @@ fn after_any_changes_every_keyspace_ends_at_its_owners() {
         let mut next_id = 4;
         for replicas in 1..=3 {
             cluster.create(10, replicas);
+        }
+        for id in (1..=30).filter(|_| seed % 2 == 1) {
+            let settings =
+                KeyspaceSettingsChange { read_replicas: Some(id as u32 % 3), ..Default::default() };
+            cluster.change(KeyspaceChange::Alter { id, settings });
         }
         for _ in 0..12 {
             let all: Vec<u64> = cluster.members.iter().copied().collect();

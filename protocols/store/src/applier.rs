@@ -15,13 +15,14 @@ use crate::guard::Guards;
 use crate::history;
 use crate::layout::{self, CONFIG, KEYSPACE, MEMBER, META, Meta};
 use crate::lease::Leases;
+use crate::once::Operations;
 use crate::reader::{ReadError, Reader};
 use crate::session::Sessions;
 use crate::txn::{self, Path};
 use crate::view::View;
 use crate::{
-    Action, Alarm, AlarmKind, Answer, Auth, Command, Event, Fence, KeyspaceChange, Keyspaces,
-    LargeRevision, MemberAction, MemberChange, Members, StoreError, TokenChange, Txn, TxnOp, touch,
+    Action, Alarm, Answer, Auth, Caller, Command, Event, Fence, Keyspaces, LargeRevision,
+    MemberAction, MemberChange, Members, StoreError, TokenChange, Txn, TxnOp,
 };
 use bytes::Bytes;
 use quorate_base::mutant;
@@ -45,7 +46,7 @@ impl Default for Options {
 /// The result of one command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// The store's revision after the command, for the header of the answer.
+    /// The store's revision after the command, for the header of the answer. A repeated write has the revision of its first attempt.
     pub revision: i64,
     /// The answer, or the reason why the state refused the command without changing anything.
     pub result: Result<Answer, StoreError>,
@@ -82,7 +83,8 @@ pub struct Applier<E: Engine> {
     pub(crate) value: Vec<u8>,
     pub(crate) guards: Guards,
     sessions: Sessions,
-    alarms: Arc<BTreeSet<Alarm>>,
+    pub(crate) operations: Operations,
+    pub(crate) alarms: Arc<BTreeSet<Alarm>>,
     members: Arc<Members>,
     pub(crate) keyspaces: Arc<Keyspaces>,
     config: Option<Bytes>,
@@ -124,6 +126,7 @@ impl<E: Engine> Applier<E> {
         let leases = Leases::open(&engine)?;
         let guards = Guards::open(&engine)?;
         let sessions = Sessions::open(&engine)?;
+        let operations = Operations::open(&engine)?;
         let alarms = Arc::new(crate::alarm::load(&engine)?);
         let members = Arc::new(Members::load(&engine)?);
         let keyspaces = Arc::new(Keyspaces::load(&engine)?);
@@ -140,6 +143,7 @@ impl<E: Engine> Applier<E> {
             value: Vec::new(),
             guards,
             sessions,
+            operations,
             alarms,
             members,
             keyspaces,
@@ -193,12 +197,18 @@ impl<E: Engine> Applier<E> {
         if !self.sessions.admit(command.id, index) {
             return Ok(None);
         }
-        let result = match self.perform(term, command) {
-            Ok(answer) => Ok(answer),
-            Err(ReadError::Store(error)) => Err(error),
+        let Command { caller, action, .. } = command;
+        let performed = if let Action::Once(once) = action {
+            self.perform_once(term, caller, once)
+        } else {
+            self.perform(term, caller, action).map(|answer| (answer, self.meta.revision))
+        };
+        let (result, revision) = match performed {
+            Ok((answer, revision)) => (Ok(answer), revision),
+            Err(ReadError::Store(error)) => (Err(error), self.meta.revision),
             Err(ReadError::Engine(error)) => return Err(error),
         };
-        Ok(Some(Outcome { revision: self.meta.revision, result }))
+        Ok(Some(Outcome { revision, result }))
     }
 
     /// Applies an entry that contains a configuration of the consensus group. The state stores it,
@@ -326,12 +336,19 @@ impl<E: Engine> Applier<E> {
         }
     }
 
-    fn perform(&mut self, term: u64, command: &Command) -> Result<Answer, ReadError> {
-        let Command { caller, action, .. } = command;
+    pub(crate) fn authorize(&self, caller: &Caller, action: &Action) -> Result<(), ReadError> {
+        let lease_keys = |lease| crate::lease::load_keys(&self.engine, lease);
+        self.auth.authorize_in(caller, 0, action, lease_keys)
+    }
+
+    pub(crate) fn perform(
+        &mut self,
+        term: u64,
+        caller: &Caller,
+        action: &Action,
+    ) -> Result<Answer, ReadError> {
         self.check_alarms(action)?;
-        let engine = &self.engine;
-        let lease_keys = |lease| crate::lease::load_keys(engine, lease);
-        self.auth.authorize_in(caller, 0, action, lease_keys)?;
+        self.authorize(caller, action)?;
         self.check_guards(&caller.fences, action)?;
         match action {
             Action::Put(put) => {
@@ -349,6 +366,7 @@ impl<E: Engine> Applier<E> {
                 Ok(answer)
             }
             Action::Txn(txn) => self.txn(&caller.fences, txn),
+            Action::Once(once) => Ok(self.perform_once(term, caller, once)?.0),
             Action::Compact { revision } => self.compact(*revision),
             Action::LeaseGrant { id, ttl } => self.grant(*id, *ttl),
             Action::LeaseRevoke { id, term: named } => {
@@ -431,51 +449,6 @@ impl<E: Engine> Applier<E> {
             });
         }
         Ok(Answer::Txn { succeeded, answers })
-    }
-
-    /// NOSPACE refuses commands that take space; CORRUPT refuses commands on keys and leases
-    /// (contract items 36 and 37). As in etcd, alarms are checked before permissions.
-    fn check_alarms(&self, action: &Action) -> Result<(), StoreError> {
-        if self.alarms.is_empty() {
-            return Ok(());
-        }
-        let (corrupt, takes_space) = match action {
-            // Operators must be able to log in and repair the cluster.
-            Action::Alarm { .. }
-            | Action::Member(_)
-            | Action::Auth(_)
-            | Action::Downgrade(_)
-            | Action::AuditCheckpoint { .. } => (false, false),
-            Action::Keyspace(change) => (false, matches!(change, KeyspaceChange::Create { .. })),
-            Action::LeaseGrant { .. } => (true, true),
-            Action::Put(_) | Action::Txn(_) => (true, touch::puts(action)),
-            Action::Delete(_)
-            | Action::Compact { .. }
-            | Action::LeaseRevoke { .. }
-            | Action::LeaseCheckpoint { .. }
-            | Action::Ids(_)
-            | Action::Guard(_) => (true, false),
-        };
-        let raised = |kind: AlarmKind| self.alarms.iter().any(|alarm| alarm.kind == kind);
-        if corrupt && raised(AlarmKind::Corrupt) {
-            return Err(StoreError::Corrupt);
-        }
-        if takes_space && raised(AlarmKind::NoSpace) {
-            return Err(StoreError::NoSpace);
-        }
-        Ok(())
-    }
-
-    fn alarm(&mut self, raise: bool, alarm: Alarm) -> Result<Answer, EngineError> {
-        self.set(&crate::alarm::key(alarm), Some(&[][..]).filter(|_| raise))?;
-        let alarms = Arc::make_mut(&mut self.alarms);
-        let known = if raise {
-            alarms.insert(alarm);
-            true
-        } else {
-            alarms.remove(&alarm)
-        };
-        Ok(Answer::Alarm { alarms: if known { vec![alarm] } else { Vec::new() } })
     }
 
     pub(crate) fn current(&self, key: &[u8]) -> Result<Option<bytes::Bytes>, EngineError> {

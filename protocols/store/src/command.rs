@@ -45,6 +45,8 @@ pub enum Action {
     Delete(Delete),
     /// Compares, then runs one of two lists of operations, all in one revision.
     Txn(Txn),
+    /// One of the three writes above, with a client's operation id.
+    Once(Box<crate::Once>),
     /// Deletes the versions that a newer version at or below `revision` replaced.
     #[allow(missing_docs)]
     Compact { revision: i64 },
@@ -453,6 +455,13 @@ pub enum StoreError {
     IdsIssued,
     /// A downgrade would lead to a build that cannot read the table of worker numbers.
     IdsUsed,
+    /// A downgrade would lead to a build that cannot read read replicas. The keyspace with this name has some.
+    #[allow(missing_docs)]
+    ReadReplicasUsed { name: String },
+    /// The operation id is too old, or its client has written again. An earlier attempt may have been applied.
+    OperationForgotten,
+    /// Another request had this operation id.
+    OperationReused,
     /// A downgrade is under way.
     DowngradeInProcess,
     /// No downgrade is under way.

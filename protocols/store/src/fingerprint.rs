@@ -4,7 +4,7 @@
 //! # Definition
 //!
 //! Every record of the *current* state (the newest version of each key, leases, alarms, users and
-//! roles, members, keyspaces, guards, the consensus configuration, a downgrade) has a checksum, and the total
+//! roles, members, keyspaces, guards, the consensus configuration, a downgrade, operation ids) has a checksum, and the total
 //! is their sum. A write subtracts the checksum of the old record and adds that of the new one. So
 //! the total depends only on the state: batches, snapshots, the progress of a compaction and the
 //! time at which a member began to keep the total make no difference. The fingerprint of an index

@@ -228,6 +228,7 @@ impl<E: Engine> Applier<E> {
                 }
             }
             Action::Txn(_)
+            | Action::Once(_)
             | Action::LeaseRevoke { term: Some(_), .. }
             | Action::Compact { .. }
             | Action::LeaseGrant { .. }

@@ -23,6 +23,8 @@
 //! | `BUCKET` | first user key of a bucket | number of keys in it, see `counter.rs` |
 //! | `GUARD` | guarded prefix | name of its lock |
 //! | `DOWNGRADE` | nothing | layout level and version of the build to which the cluster is downgraded |
+//! | `OPERATIONS` | nothing | the greatest sequence of a forgotten operation id, see `once.rs` |
+//! | `OPERATIONS` | user, client | the last write of a client with operation ids |
 //! | `IDS` | nothing | the layout and the worker numbers of unique ids, see `ids.rs` |
 //!
 //! A record is mod revision, sub-revision, create revision, version, lease, value.
@@ -60,6 +62,9 @@ pub(crate) const KEYSPACE: u8 = 0x72;
 pub(crate) const GUARD: u8 = 0x80;
 pub(crate) const DOWNGRADE: u8 = 0x90;
 pub(crate) const IDS: u8 = 0xa0;
+/// This prefix lies in the space `DOWNGRADE`, because older builds copy and count all records of that space and read only the first one. So operation ids do not
+/// prevent a downgrade.
+pub(crate) const OPERATIONS: [u8; 2] = [DOWNGRADE, 1];
 
 /// All spaces, ascending.
 pub(crate) const SPACES: [u8; 16] = [

@@ -35,7 +35,7 @@
 //! 2. A refused command has changed nothing: all checks come before the first write.
 //! 3. The compacted revision alone decides what can be read, not the progress of the deletion.
 //! 4. Counts and encoded sizes of a range are exact, without a walk over the range: see `count.rs`.
-//! 5. An operation with an id is applied once, within the limits that `session.rs` states.
+//! 5. An operation with an id is applied once, within the limits that `session.rs` and `once.rs` state.
 //!
 //! # Where it differs from etcd, and what that costs
 //!
@@ -76,6 +76,7 @@ mod history_segment;
 mod ids;
 mod import;
 mod key_changes;
+mod key_history;
 mod keyspace;
 mod layout;
 mod lease;
@@ -83,6 +84,7 @@ mod lessor;
 mod member;
 #[doc(hidden)]
 pub mod mutants;
+mod once;
 mod page;
 mod range;
 mod reader;
@@ -120,14 +122,17 @@ pub use hash::{Checksum, checksum};
 pub use history_segment::{HistorySegment, NoSegmentCache, SegmentCache};
 pub use ids::{ID_WINDOW, IDS_LEVEL, IdsChange};
 pub use import::{ImportError, Importer};
+pub use key_history::KeyHistory;
 pub use keyspace::{
     Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange,
     KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME,
-    MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, Stage,
+    MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, READ_REPLICA_LEVEL,
+    Stage,
 };
 pub use lease::Lease;
 pub use lessor::{CHECKPOINT, Due, Lessor, RETRY, REVOKES_PER_SECOND, Renewal};
 pub use member::Members;
+pub use once::Once;
 pub use page::Page;
 pub use quorate_engine::{Engine, EngineError, EngineRead, MemEngine, MemView, Pair};
 pub use quorate_ring::{Assignment, Layout, Phase};

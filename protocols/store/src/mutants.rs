@@ -49,4 +49,18 @@ quorate_base::mutants! {
         "Guards are kept, listed and replicated, but apply does not look at them.";
     GUARD_331_SKIPS_NESTED = 331, "CVE-2026-33343", "a guarded key has one writer",
         "A write inside a nested transaction is not checked against the guards.";
+    MOVE_903_ROLES_WITHOUT_A_MOVE = 903, "read replicas", "settled-keyspaces-stay, liveness, same-answer-everywhere",
+        "A voter and a read replica change their roles in the catalogue, and their group is not told.";
+    ONCE_910_LOST_AT_RESTART = 910, "operation ids", "a write with an id is applied once",
+        "The operation ids of clients are forgotten at a restart and in a snapshot.";
+    ONCE_911_USERS_SHARE_IDS = 911, "operation ids", "a user gets no answer of another user",
+        "A write with the operation id of another user gets that user's answer, and is not applied.";
+    ONCE_912_LATE_ATTEMPT_APPLIED = 912, "operation ids", "a write with an id is applied once",
+        "A late attempt of a write is applied again after its client has written once more.";
+    ONCE_913_TRUSTS_CLOCKS = 913, "operation ids", "a write with an id is applied once",
+        "A repeat whose record has expired is applied again if it reaches a member whose clock is behind.";
+    ONCE_914_REFUSAL_NOT_RECORDED = 914, "operation ids", "a repeat gets the first answer",
+        "A write whose condition did not hold is applied when it is repeated after the key has changed.";
+    ONCE_915_REPEAT_READS_AGAIN = 915, "operation ids", "a repeat gets the first answer",
+        "A repeated transaction answers with the newest values of the keys that it reads.";
 }

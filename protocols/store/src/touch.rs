@@ -79,6 +79,7 @@ pub fn visit<'a, E>(
         Action::Put(put) => visit_put(put, see),
         Action::Delete(delete) => visit_delete(delete, see),
         Action::Txn(txn) => visit_txn(txn, see),
+        Action::Once(once) => visit(&once.action, see),
         Action::LeaseRevoke { id, .. } => see(Touch::LeaseKeys { id: *id }),
         Action::Compact { .. }
         | Action::LeaseGrant { .. }

@@ -121,6 +121,14 @@ impl From<crate::layout::Malformed> for crate::EngineError {
     }
 }
 
+const KEYSPACE_RIGHTS: &str =
+    "roles have permissions in keyspaces, which the older version cannot read: revoke them first";
+const READ_REPLICAS: &str =
+    "has read replicas, which the older version cannot read: alter it with --read-replicas 0 first";
+const FORGOTTEN: &str = "the operation id is too old, its client has written again, or the first answer is compacted: this attempt changed nothing, and the \
+     outcome of earlier attempts is unknown; read the key";
+const REUSED: &str = "the operation id is that of another request: give each write a greater sequence, and each concurrent write its own client";
+
 impl std::fmt::Display for StoreError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -180,13 +188,13 @@ impl std::fmt::Display for StoreError {
             StoreError::KeyspacesUsed => {
                 write!(f, "this cluster has or had keyspaces, which the older version cannot read")
             }
-            StoreError::KeyspaceRightsUsed => write!(
-                f,
-                "roles have permissions in keyspaces, which the older version cannot read: revoke them first"
-            ),
+            StoreError::KeyspaceRightsUsed => f.write_str(KEYSPACE_RIGHTS),
             StoreError::Ids(error) => error.fmt(f),
             StoreError::IdsIssued => write!(f, "ids exist, and another layout could repeat them"),
             StoreError::IdsUsed => write!(f, "the older version cannot read this cluster's ids"),
+            StoreError::ReadReplicasUsed { name } => write!(f, "keyspace {name:?} {READ_REPLICAS}"),
+            StoreError::OperationForgotten => f.write_str(FORGOTTEN),
+            StoreError::OperationReused => f.write_str(REUSED),
             StoreError::DowngradeInProcess => write!(f, "a downgrade is under way"),
             StoreError::NoDowngrade => write!(f, "no downgrade is under way"),
             StoreError::TooManyGuards { limit } => write!(f, "the limit is {limit} guards"),

@@ -129,6 +129,7 @@ pub fn check(action: &Action, max_ops: usize) -> Result<(), ValidationError> {
         Action::Put(put) => check_put(put),
         Action::Delete(delete) => check_delete(delete),
         Action::Txn(txn) => check_txn(txn, max_ops),
+        Action::Once(once) => check(&once.action, max_ops),
         Action::LeaseGrant { ttl, .. } if *ttl > MAX_LEASE_TTL => {
             Err(ValidationError::LeaseTtlTooLarge { asked: *ttl })
         }
@@ -240,6 +241,7 @@ pub fn cost(action: &Action) -> u64 {
     match action {
         Action::Put(put) => cost_put(put),
         Action::Txn(txn) => cost_txn(txn),
+        Action::Once(once) => cost(&once.action),
         Action::LeaseGrant { .. } => 64,
         Action::Delete(_)
         | Action::Compact { .. }

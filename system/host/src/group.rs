@@ -20,7 +20,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, RwLock};
 use std::time::{Duration, Instant};
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 /// Writes of this member's clients that may wait for their outcomes at once (contract item 35).
 pub const MAX_PENDING: usize = 5_000;
@@ -70,6 +70,11 @@ impl Group {
     /// The same without waking the core, which reads the request at its next turn: at the latest at its next deadline.
     pub fn request_quietly(&self, body: Request) {
         self.inbox.request_quietly(self.id, body);
+    }
+
+    /// Asks for a read index that nobody waits for. The barrier takes note of it.
+    pub fn refresh(&self) {
+        self.inbox.read(self.id, oneshot::channel().0);
     }
 
     /// Ends all waiting requests of local clients whose time is over.

@@ -82,12 +82,32 @@ impl Host {
         let now = Instant::now();
         let (confirmed, refreshes) = self.group.barrier.confirmed(now);
         if refreshes {
-            // The barrier takes note of the read index. Nobody waits for it.
-            let (waiter, _) = oneshot::channel();
-            self.group.inbox.read(self.group.id, waiter);
+            self.group.refresh();
         }
         // The view is taken after the bound, so it is at least as new.
         (self.view(), confirmed.map(|at| now.saturating_duration_since(at)))
+    }
+
+    /// Asks for read indices in the background for some seconds, so often that the bound of [`Host::local_view`] stays below `bound` while the leader answers.
+    /// All callers share these read indices.
+    ///
+    /// # Panics
+    /// Outside of a tokio runtime.
+    pub fn keep_fresh(&self, bound: Duration) {
+        if bound.is_zero() || !self.group.barrier.note_bound(Instant::now(), bound) {
+            return;
+        }
+        // The task must not keep the files of a closed group open.
+        let group = Arc::downgrade(&self.group);
+        let refresh = move || {
+            let group = group.upgrade().filter(|group| !*group.closed.borrow())?;
+            group.barrier.next_pause(Instant::now()).inspect(|_| group.refresh())
+        };
+        tokio::spawn(async move {
+            while let Some(pause) = refresh() {
+                tokio::time::sleep(pause).await;
+            }
+        });
     }
 
     /// Waits until [`Host::view`] has this revision. The member asks nobody, so the caller must limit the wait.
@@ -217,6 +237,20 @@ impl Host {
             now.voters.len() >= MAX_VOTERS && now.learners.contains(&self.member.id)
         };
         is_full_member && self.group.board.with_membership(has_enough)
+    }
+
+    /// True while this member does not vote on another keyspace than the default one, unless it is a read replica that has the data. Such a member joins the
+    /// keyspace and may lack its data, or leaves it and does not get all writes.
+    pub fn joins_or_leaves(&self) -> bool {
+        if self.group.id == GroupId(0) || !self.is_learner() {
+            return false;
+        }
+        let (catalogue, me) = (self.catalogue(), self.member.id);
+        let keyspace = catalogue.keyspaces().get(self.group.id.0);
+        let is_chosen = keyspace.is_some_and(|keyspace| keyspace.read_replicas.contains(&me.0));
+        // A state that names this member has every write from before the member joined.
+        let applied = self.view().config().clone().and_then(raft::Membership::decode);
+        !(is_chosen && applied.is_some_and(|applied| applied.contains(me)))
     }
 
     /// True while this member does not vote, or does not know yet whether it does.

@@ -246,8 +246,13 @@ impl Host {
     }
 
     fn others(&self) -> impl Iterator<Item = NodeId> + use<> {
-        let me = self.member.id;
-        self.members().into_iter().map(|member| member.id).filter(move |id| *id != me)
+        // Every write with a user or an operation id needs the level, so this copies no names and addresses.
+        let (me, catalogue) = (self.member.id, self.catalogue());
+        let all: Vec<NodeId> = match catalogue.members() {
+            table if table.is_empty() => self.member.members.iter().map(|it| it.id).collect(),
+            table => table.present().map(|member| NodeId(member.id)).collect(),
+        };
+        all.into_iter().filter(move |id| *id != me)
     }
 
     /// All members, with the client URLs that each has published.

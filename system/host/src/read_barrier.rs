@@ -1,11 +1,11 @@
 //! The read barrier: reads wait here until this member has applied the index that they need.
 //!
-//! The barrier also knows how old the state of this member can be, without comparing the clocks of two members. A read index covers
-//! every write that was acknowledged before this member asked for it. Once that index is applied, the state is at most as old as
-//! the time since the member asked. Time during which the whole machine is suspended is not counted.
+//! The barrier also knows how old the state of this member can be ([`Freshness`]), and when the member must ask for the next read index to keep that age low.
+//! Time during which the whole machine is suspended is not counted.
 
 use crate::Failure;
 use crate::inbox::ReadWaiter;
+use quorate_node::Freshness;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -14,13 +14,20 @@ use std::time::{Duration, Instant};
 /// as long.
 const REFRESH_AFTER: Duration = Duration::from_secs(1);
 
+/// The shortest pause between two read indices that the member asks for in the background.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(10);
+
+/// How long the member keeps its state fresh after a read with a bound for its staleness.
+const BOUND_LASTS: Duration = Duration::from_secs(10);
+
 #[derive(Default)]
 struct State {
     applied: u64,
     /// Waiting reads by index.
     waiting: BTreeMap<u64, Waiting>,
-    /// When this member asked for the newest read index that it has applied.
-    confirmed: Option<Instant>,
+    freshness: Freshness<Instant>,
+    /// While the member asks for read indices in the background: the pause between them, and when a read last needed so short a pause.
+    background: Option<(Duration, Instant)>,
     /// When a local read last asked for a read index.
     refreshed: Option<Instant>,
 }
@@ -29,8 +36,6 @@ struct State {
 struct Waiting {
     /// When the first of them began to wait.
     since: Instant,
-    /// When the last of them was requested.
-    requested: Instant,
     readers: Vec<ReadWaiter>,
 }
 
@@ -46,13 +51,10 @@ impl ReadBarrier {
     pub fn wait(&self, index: u64, requested: Instant, mut readers: Vec<ReadWaiter>) {
         {
             let mut state = self.state.lock().expect("no holder of this lock panics");
+            state.freshness.note_read_index(index, requested);
             if state.applied < index {
-                let new = || Waiting { since: Instant::now(), requested, readers: Vec::new() };
-                let waiting = state.waiting.entry(index).or_insert_with(new);
-                waiting.requested = requested.max(waiting.requested);
-                waiting.readers.append(&mut readers);
-            } else {
-                state.confirmed = state.confirmed.max(Some(requested));
+                let new = || Waiting { since: Instant::now(), readers: Vec::new() };
+                state.waiting.entry(index).or_insert_with(new).readers.append(&mut readers);
             }
         }
         release(readers);
@@ -65,11 +67,33 @@ impl ReadBarrier {
             at.is_none_or(|at| now.saturating_duration_since(at) >= REFRESH_AFTER)
         };
         let mut state = self.state.lock().expect("no holder of this lock panics");
-        let refreshes = is_old(state.confirmed) && is_old(state.refreshed);
+        let confirmed = state.freshness.confirmed();
+        let refreshes = is_old(confirmed) && is_old(state.refreshed);
         if refreshes {
             state.refreshed = Some(now);
         }
-        (state.confirmed, refreshes)
+        (confirmed, refreshes)
+    }
+
+    /// Notes a read that allows this staleness. Returns true if the caller must begin to ask for read indices, as [`ReadBarrier::next_pause`] says.
+    pub fn note_bound(&self, now: Instant, bound: Duration) -> bool {
+        // Two thirds of the bound remain for the round trip to the leader and for applying the entries.
+        let pause = (bound / 3).clamp(SHORTEST_PAUSE, REFRESH_AFTER);
+        let mut state = self.state.lock().expect("no holder of this lock panics");
+        let known = state.background;
+        if known.is_none_or(|(shortest, _)| pause <= shortest) {
+            state.background = Some((pause, now));
+        }
+        known.is_none()
+    }
+
+    /// The pause after the next read index in the background; `None` if no read needs one any more.
+    pub fn next_pause(&self, now: Instant) -> Option<Duration> {
+        let mut state = self.state.lock().expect("no holder of this lock panics");
+        state
+            .background
+            .take_if(|(_, needed)| now.saturating_duration_since(*needed) >= BOUND_LASTS);
+        state.background.map(|(pause, _)| pause)
     }
 
     /// Releases the reads that waited for an index up to `applied`, whose view is published.
@@ -79,10 +103,8 @@ impl ReadBarrier {
             assert!(applied >= state.applied, "applied went back to {applied}");
             state.applied = applied;
             let later = state.waiting.split_off(&(applied + 1));
-            let ready = std::mem::replace(&mut state.waiting, later);
-            let newest = ready.values().map(|waiting| waiting.requested).max();
-            state.confirmed = state.confirmed.max(newest);
-            ready
+            state.freshness.note_applied(applied);
+            std::mem::replace(&mut state.waiting, later)
         };
         release(ready.into_values().flat_map(|waiting| waiting.readers));
     }
@@ -139,5 +161,19 @@ mod tests {
         assert_eq!(barrier.confirmed(at(2_001)).0, Some(at(30)), "the time does not go back");
         barrier.wait(8, at(2_002), Vec::new());
         assert_eq!(barrier.confirmed(at(2_003)).0, Some(at(2_002)));
+    }
+
+    #[test]
+    fn the_smallest_recent_bound_sets_the_pause_between_read_indices() {
+        let (barrier, begun, millis) =
+            (ReadBarrier::default(), Instant::now(), Duration::from_millis);
+        let at = |passed| begun + millis(passed);
+        assert!(barrier.note_bound(at(0), millis(600)));
+        assert!(!barrier.note_bound(at(1_000), millis(300)), "one task asks for all reads");
+        assert!(!barrier.note_bound(at(2_000), millis(600)));
+        assert_eq!(barrier.next_pause(at(10_999)), Some(millis(100)));
+        assert_eq!(barrier.next_pause(at(11_000)), None);
+        assert!(barrier.note_bound(at(11_001), millis(1)));
+        assert_eq!(barrier.next_pause(at(11_002)), Some(SHORTEST_PAUSE));
     }
 }

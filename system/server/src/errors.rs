@@ -375,18 +375,22 @@ pub fn refused(error: &StoreError) -> Status {
         | StoreError::Eventual(
             EventualError::SettingOfOtherKind { .. }
             | EventualError::QuorumTooLarge { .. }
-            | EventualError::NoConflicts,
+            | EventualError::NoConflicts
+            | EventualError::NoReadReplicas,
         )
+        | StoreError::OperationReused
         | StoreError::Zone { .. }
         | StoreError::Weight { .. } => Status::invalid_argument(format!("quorate: {error}")),
         StoreError::TooManyKeyspaces { .. } => {
             Status::resource_exhausted(format!("quorate: {error}: delete one first"))
         }
         StoreError::StillRemoves { .. } => Status::unavailable(format!("quorate: {error}")),
+        StoreError::OperationForgotten => Status::unknown(format!("quorate: {error}")),
         StoreError::Ids(error) => no_ids(error),
         StoreError::KeyspacesUsed
         | StoreError::IdsIssued
         | StoreError::IdsUsed
+        | StoreError::ReadReplicasUsed { .. }
         | StoreError::KeyspaceRightsUsed
         | StoreError::Eventual(EventualError::Used { .. })
         | StoreError::KeyspacesMoved

@@ -15,7 +15,7 @@ use crate::binary::{
 use crate::command_kv::{get_delete, get_put, get_txn, put_delete, put_put, put_txn};
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_store::{
-    Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, IdsChange, OpId, User,
+    Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, IdsChange, Once, OpId, User,
 };
 
 /// The format of a command without a caller.
@@ -105,6 +105,7 @@ fn size_hint(action: &Action) -> usize {
         Action::Put(put) => put.key.len() + put.value.len(),
         Action::Delete(delete) => delete.range.key.len() + delete.range.end.len(),
         Action::Txn(txn) => 256 * (txn.compares.len() + txn.success.len() + txn.failure.len()),
+        Action::Once(once) => 40 + size_hint(&once.action),
         Action::LeaseCheckpoint { remaining, .. } => 12 * remaining.len(),
         Action::Auth(_) | Action::AuditCheckpoint { .. } => 128,
         Action::Compact { .. }
@@ -158,15 +159,8 @@ fn put_action(out: &mut BytesMut, action: &Action) {
                 put_i64(out, *seconds);
             }
         }
-        Action::Alarm { raise, member, kind } => {
-            out.put_u8(8);
-            out.put_u8(u8::from(*raise));
-            put_u64(out, *member);
-            out.put_u8(match kind {
-                AlarmKind::NoSpace => 1,
-                AlarmKind::Corrupt => 2,
-            });
-        }
+        Action::Alarm { raise, member, kind } => put_alarm(out, *raise, *member, *kind),
+        Action::Once(once) => put_once(out, once),
         Action::Auth(change) => {
             out.put_u8(9);
             crate::command_auth::put_change(out, change);
@@ -194,6 +188,39 @@ fn put_action(out: &mut BytesMut, action: &Action) {
         }
         Action::Guard(change) => put_guard(out, change),
     }
+}
+
+fn put_alarm(out: &mut BytesMut, raise: bool, member: u64, kind: AlarmKind) {
+    out.put_slice(&[8, u8::from(raise)]);
+    put_u64(out, member);
+    out.put_u8(match kind {
+        AlarmKind::NoSpace => 1,
+        AlarmKind::Corrupt => 2,
+    });
+}
+
+fn put_once(out: &mut BytesMut, once: &Once) {
+    out.put_u8(22);
+    let Once { client, sequence, received, request, action } = once;
+    [client, sequence, received, request].into_iter().for_each(|number| put_u64(out, *number));
+    put_action(out, action);
+}
+
+fn get_once(input: &mut Bytes) -> Read<Once> {
+    let mut number = || get_u64(input, "operation id");
+    let (client, sequence, received, request) = (number()?, number()?, number()?, number()?);
+    // Only puts, deletes and transactions have ids. So the nesting ends here.
+    if !matches!(input.first(), Some(1..=3)) {
+        return Err(Malformed { what: "action with an operation id" });
+    }
+    Ok(Once { client, sequence, received, request, action: get_action(input)? })
+}
+
+/// A checksum of an action, for [`Once::request`].
+pub fn checksum(action: &Action) -> u64 {
+    let mut out = BytesMut::with_capacity(16 + size_hint(action));
+    put_action(&mut out, action);
+    quorate_store::checksum(&out)
 }
 
 fn put_guard(out: &mut BytesMut, change: &GuardChange) {
@@ -263,6 +290,7 @@ fn get_action(input: &mut Bytes) -> Read<Action> {
         21 => IdsChange::decode(&get_bytes(input, "change of ids")?)
             .map(Action::Ids)
             .ok_or(Malformed { what: "change of ids" })?,
+        22 => Action::Once(Box::new(get_once(input)?)),
         18 => Action::Downgrade(None),
         19 => {
             let level = get_u64(input, "downgrade level")?;
@@ -337,6 +365,25 @@ mod tests {
         }
     }
 
+    fn once(action: Action) -> Action {
+        let request = checksum(&action);
+        Action::Once(Box::new(Once { client: 1, sequence: 2, received: 3, request, action }))
+    }
+
+    fn caller(dice: &mut Dice) -> Caller {
+        match dice.below(3) {
+            0 => Caller::default(),
+            1 => Caller::member(),
+            _ => Caller {
+                user: User::Named(some_bytes(dice)),
+                auth_revision: dice.next_u64(),
+                fences: (0..dice.below(3))
+                    .map(|_| Fence { lock: some_bytes(dice), token: dice.next_u64() as i64 })
+                    .collect(),
+            },
+        }
+    }
+
     fn command(dice: &mut Dice) -> Command {
         let action = match dice.below(16) {
             14 => Action::Keyspace(KeyspaceChange::Create {
@@ -386,6 +433,7 @@ mod tests {
             0 => Action::Put(put(dice)),
             1 => Action::Delete(Delete { range: keys(dice), prev_kv: false }),
             2 => Action::Txn(txn(dice, 3)),
+            11 if dice.chance(500_000) => once(Action::Txn(txn(dice, 1))),
             3 => Action::Compact { revision: dice.next_u64() as i64 },
             4 => Action::LeaseGrant { id: 5, ttl: i64::MAX },
             5 => Action::LeaseRevoke { id: -5, term: dice.chance(500_000).then_some(9) },
@@ -394,17 +442,7 @@ mod tests {
             8 => Action::AuditCheckpoint { member: 1, records: 2, hash: some_bytes(dice) },
             _ => Action::Alarm { raise: true, member: u64::MAX, kind: AlarmKind::Corrupt },
         };
-        let caller = match dice.below(3) {
-            0 => Caller::default(),
-            1 => Caller::member(),
-            _ => Caller {
-                user: User::Named(some_bytes(dice)),
-                auth_revision: dice.next_u64(),
-                fences: (0..dice.below(3))
-                    .map(|_| Fence { lock: some_bytes(dice), token: dice.next_u64() as i64 })
-                    .collect(),
-            },
-        };
+        let caller = caller(dice);
         Command { id: OpId { origin: dice.next_u64(), seq: 7, floor: 3 }, caller, action }
     }
 

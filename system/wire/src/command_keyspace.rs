@@ -3,7 +3,7 @@
 use crate::binary::{
     Malformed, Read, get_bool, get_bytes, get_count, get_text, get_u8, get_u64, put_bytes, put_u64,
 };
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use quorate_store::{
     Conflicts, KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Layout,
     MemberPlaceChange,
@@ -15,6 +15,9 @@ const CREATE: [u8; 2] = [1, 11];
 const ALTER: [u8; 2] = [2, 12];
 /// The format of [`KeyspaceChange::Create`] with the quorums and the rule for conflicts.
 const CREATE_WITH_CONFLICTS: u8 = 13;
+/// The number of read replicas follows, and then the creation or the alteration that it belongs to.
+const WITH_READ_REPLICAS: u8 = 20;
+const MOVE_WITH_READ_REPLICAS: u8 = 21;
 
 fn put_settings(out: &mut BytesMut, settings: &KeyspaceSettings) {
     let KeyspaceSettings { replicas, max_bytes, max_keys, max_leases, max_watchers, .. } = settings;
@@ -157,6 +160,41 @@ fn get_place(input: &mut Bytes) -> Read<MemberPlaceChange> {
 }
 
 pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
+    let read_replicas = match change {
+        KeyspaceChange::Create { settings, .. } => Some(settings.read_replicas).filter(|n| *n > 0),
+        KeyspaceChange::Alter { settings, .. } => settings.read_replicas,
+        _without_settings => None,
+    };
+    if let Some(count) = read_replicas {
+        out.put_u8(WITH_READ_REPLICAS);
+        put_u64(out, count.into());
+    }
+    put_rest(out, change);
+}
+
+pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
+    if input.first() != Some(&WITH_READ_REPLICAS) {
+        return get_rest(input);
+    }
+    input.advance(1);
+    let (count, mut change) = (get_u32(input, "read replicas")?, get_rest(input)?);
+    match &mut change {
+        KeyspaceChange::Create { settings, .. } => settings.read_replicas = count,
+        KeyspaceChange::Alter { settings, .. } => settings.read_replicas = Some(count),
+        _without_settings => return Err(Malformed { what: "read replicas" }),
+    }
+    Ok(change)
+}
+
+/// Writes the format of a change, the id of its keyspace, and members.
+fn put_choice(out: &mut BytesMut, format: u8, id: u64, members: &[u64]) {
+    out.put_u8(format);
+    put_u64(out, id);
+    put_members(out, members);
+}
+
+/// Writes everything but the number of read replicas.
+fn put_rest(out: &mut BytesMut, change: &KeyspaceChange) {
     match change {
         KeyspaceChange::Create { name, kind, settings, members } => {
             put_create(
@@ -173,24 +211,16 @@ pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
             put_u64(out, *id);
             put_alter(out, settings, has_quorums);
         }
-        KeyspaceChange::Place { id, members } => {
-            out.put_u8(3);
-            put_u64(out, *id);
-            put_members(out, members);
-        }
-        KeyspaceChange::Settle { id, members } => {
-            out.put_u8(5);
-            put_u64(out, *id);
-            put_members(out, members);
-        }
+        KeyspaceChange::Place { id, members } => put_choice(out, 3, *id, members),
+        KeyspaceChange::Settle { id, members } => put_choice(out, 5, *id, members),
         KeyspaceChange::Delete { id } => {
             out.put_u8(4);
             put_u64(out, *id);
         }
-        KeyspaceChange::Move { id, members } => {
-            out.put_u8(6);
-            put_u64(out, *id);
-            put_members(out, members);
+        KeyspaceChange::Move { id, members } => put_choice(out, 6, *id, members),
+        KeyspaceChange::MoveWithReadReplicas { id, voters, read_replicas } => {
+            put_choice(out, MOVE_WITH_READ_REPLICAS, *id, voters);
+            put_members(out, read_replicas);
         }
         KeyspaceChange::Reach { id, number } => {
             out.put_u8(7);
@@ -222,7 +252,7 @@ pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
     }
 }
 
-pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
+fn get_rest(input: &mut Bytes) -> Read<KeyspaceChange> {
     Ok(match get_u8(input, "keyspace change")? {
         format if CREATE.contains(&format) || format == CREATE_WITH_CONFLICTS => {
             get_create(input, format)?
@@ -243,6 +273,11 @@ pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
         6 => KeyspaceChange::Move {
             id: get_u64(input, "keyspace id")?,
             members: get_members(input)?,
+        },
+        MOVE_WITH_READ_REPLICAS => KeyspaceChange::MoveWithReadReplicas {
+            id: get_u64(input, "keyspace id")?,
+            voters: get_members(input)?,
+            read_replicas: get_members(input)?,
         },
         7 => KeyspaceChange::Reach {
             id: get_u64(input, "keyspace id")?,
@@ -298,6 +333,21 @@ mod tests {
         let settings =
             KeyspaceSettingsChange { replicas: Some(3), max_keys: Some(0), ..Default::default() };
         assert_eq!(bytes(&alter(settings))[..], [2, 7, 1, 3, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0]);
+    }
+
+    #[test]
+    fn changes_of_read_replicas_have_formats_that_older_builds_refuse() {
+        let (voters, read_replicas) = (vec![1], vec![2, 3]);
+        for change in [
+            create(KeyspaceSettings { read_replicas: 2, ..Default::default() }),
+            alter(KeyspaceSettingsChange { read_replicas: Some(0), ..Default::default() }),
+            KeyspaceChange::MoveWithReadReplicas { id: 7, voters, read_replicas },
+        ] {
+            let payload = bytes(&change).freeze();
+            assert!(payload[0] >= WITH_READ_REPLICAS && change.level() == 9);
+            assert!((0..payload.len()).all(|cut| get_change(&mut payload.slice(..cut)).is_err()));
+            assert_eq!(get_change(&mut payload.clone()), Ok(change));
+        }
     }
 
     #[test]

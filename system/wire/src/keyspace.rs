@@ -60,6 +60,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             max_requests,
             write,
             read,
+            read_replicas,
             conflicts,
         } = *settings;
         pb::KeyspaceSettings {
@@ -71,6 +72,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             max_requests,
             write,
             read,
+            read_replicas,
             conflicts: pb::Conflicts::from(conflicts).into(),
         }
     }
@@ -87,6 +89,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             max_requests,
             write,
             read,
+            read_replicas,
             conflicts: _,
         } = settings;
         KeyspaceSettings {
@@ -98,6 +101,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             max_requests,
             write,
             read,
+            read_replicas,
             conflicts: settings.conflicts().into(),
         }
     }
@@ -114,6 +118,7 @@ impl From<&pb::KeyspaceAlterRequest> for KeyspaceSettingsChange {
             max_requests: request.max_requests,
             write: request.write,
             read: request.read,
+            read_replicas: request.read_replicas,
         }
     }
 }

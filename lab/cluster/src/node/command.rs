@@ -52,6 +52,7 @@ pub(super) fn action(action: &Action) -> String {
         | Action::Auth(_)
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::Once(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => format!("{action:?}"),
     }

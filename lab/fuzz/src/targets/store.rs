@@ -136,6 +136,7 @@ fn is_admitted(action: &Action) -> bool {
         | Action::Auth(_)
         | Action::Downgrade(_)
         | Action::Ids(_)
+        | Action::Once(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => true,
     }

@@ -4,7 +4,7 @@ use crate::Fallible;
 use quorate_cluster::Args;
 use quorate_store::{
     Action, AlarmKind, Allows, AuthChange, Caller, Compare, CompareResult, CompareTarget, Delete,
-    Fence, Grant, GuardChange, KeyRange, Put, Range, SortOrder, SortTarget, Txn, TxnOp, User,
+    Fence, Grant, GuardChange, KeyRange, Once, Put, Range, SortOrder, SortTarget, Txn, TxnOp, User,
 };
 
 fn bytes(word: &str) -> bytes::Bytes {
@@ -56,6 +56,16 @@ pub(super) fn action(args: &Args) -> Fallible<Action> {
         "unguard" => Action::Guard(GuardChange::Remove { prefix: bytes(args.word(0)?) }),
         other => return Err(format!("`{other}` writes nothing").into()),
     })
+}
+
+/// Puts an action under the operation id of its command, if the command has one.
+pub(super) fn once(args: &Args, action: Action) -> Fallible<Action> {
+    let Some(client) = args.key("client")? else { return Ok(action) };
+    let seconds: u64 = args.key("seq")?.ok_or("which sequence?")?;
+    let [sequence, received] =
+        [seconds, args.key("now")?.unwrap_or(seconds)].map(|it| it * 1_000_000);
+    let request = quorate_store::checksum(format!("{action:?}").as_bytes());
+    Ok(Action::Once(Box::new(Once { client, sequence, received, request, action })))
 }
 
 /// Parses `auth on`, `auth login USER TOKEN`, `auth user USER`, `auth grant USER ROLE`, `auth role ROLE`, `auth allow

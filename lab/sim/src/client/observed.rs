@@ -12,6 +12,8 @@ pub struct Observed {
     pub model: StoreModel,
     /// The greatest revision of an acknowledged write.
     pub(super) acknowledged: i64,
+    /// That revision after each acknowledgement, with its time.
+    acknowledgements: Vec<(Instant, i64)>,
     /// The last time when two members believed to lead. Lease answers of a deposed leader promise nothing, as in etcd,
     /// where a keep-alive does not ask a quorum either.
     pub(super) two_led_at: Option<Instant>,
@@ -26,7 +28,14 @@ impl Observed {
     }
 
     /// A write at this revision was acknowledged.
-    pub(super) fn acknowledge(&mut self, revision: i64) {
+    pub(super) fn acknowledge(&mut self, now: Instant, revision: i64) {
         self.acknowledged = self.acknowledged.max(revision);
+        self.acknowledgements.push((now, self.acknowledged));
+    }
+
+    /// The greatest revision of a write that was acknowledged before this time.
+    pub(super) fn acknowledged_before(&self, time: Instant) -> i64 {
+        let earlier = self.acknowledgements.partition_point(|(at, _)| *at < time);
+        self.acknowledgements[..earlier].last().map_or(0, |(_, revision)| *revision)
     }
 }

@@ -9,6 +9,8 @@ pub struct LiveKeyspace {
     name: String,
     /// The members that shall keep it.
     pub members: BTreeSet<u64>,
+    /// Those of them that do not vote.
+    pub read_replicas: BTreeSet<u64>,
     /// Its group has not reached these members yet.
     pub moves: bool,
     /// How often other members were chosen.
@@ -50,6 +52,21 @@ impl Catalogue {
         true
     }
 
+    fn choose(&mut self, id: u64, members: BTreeSet<u64>, read_replicas: BTreeSet<u64>) -> bool {
+        let Some(keyspace) = self.live.get_mut(&id) else { return false };
+        let comes: BTreeSet<u64> = &members - &keyspace.members;
+        if !comes.is_disjoint(&keyspace.removing) {
+            return false;
+        }
+        if members != keyspace.members || read_replicas != keyspace.read_replicas {
+            keyspace.number += 1;
+            keyspace.moves = true;
+            keyspace.since.extend(&members);
+            (keyspace.members, keyspace.read_replicas) = (members, read_replicas);
+        }
+        true
+    }
+
     /// Applies a change. False when the cluster refuses it.
     pub fn change(&mut self, change: &KeyspaceChange) -> bool {
         let set = |members: &[u64]| members.iter().copied().collect::<BTreeSet<u64>>();
@@ -62,6 +79,7 @@ impl Catalogue {
                 let keyspace = LiveKeyspace {
                     name: name.clone(),
                     members: set(members),
+                    read_replicas: BTreeSet::new(),
                     moves: true,
                     number: 0,
                     removing: BTreeSet::new(),
@@ -81,20 +99,9 @@ impl Catalogue {
             }
             KeyspaceChange::Settle { id, .. } => self.reach(*id, 0),
             KeyspaceChange::Reach { id, number } => self.reach(*id, *number),
-            KeyspaceChange::Move { id, members } => {
-                let Some(keyspace) = self.live.get_mut(id) else { return false };
-                let members = set(members);
-                let comes: BTreeSet<u64> = &members - &keyspace.members;
-                if !comes.is_disjoint(&keyspace.removing) {
-                    return false;
-                }
-                if members != keyspace.members {
-                    keyspace.number += 1;
-                    keyspace.moves = true;
-                    keyspace.since.extend(&members);
-                    keyspace.members = members;
-                }
-                true
+            KeyspaceChange::Move { id, members } => self.choose(*id, set(members), BTreeSet::new()),
+            KeyspaceChange::MoveWithReadReplicas { id, voters, read_replicas } => {
+                self.choose(*id, &set(voters) | &set(read_replicas), set(read_replicas))
             }
             KeyspaceChange::Leave { id, member, term } => {
                 let Some(keyspace) = self.live.get_mut(id) else { return false };

@@ -204,6 +204,7 @@ impl StoreModel {
                 true
             }
             Action::Txn(txn) => self.txn(txn),
+            Action::Once(_) => unreachable!("the simulated clients send no operation ids"),
             Action::Compact { revision } => {
                 let ok = *revision > self.compacted && *revision <= self.revision;
                 self.compacted = if ok { *revision } else { self.compacted };

@@ -106,6 +106,7 @@ fn carry_out(world: &mut ServerWorld, node: NodeId, step: Step) {
 /// The consensus of a group has ended on a member.
 pub(super) fn closed(world: &mut ServerWorld, node: NodeId, group: u64, term: u64) {
     client::closed(world, node, group);
+    world.host_mut(node).host_state.staleness.remove(&group);
     let thread = &mut world.host_mut(node).host_state.catalogue;
     thread.follower.as_mut().expect("it closed the group").closed(GroupId(group), term);
     plan(world, node, Duration::ZERO);
@@ -169,7 +170,7 @@ pub(super) fn is_at_rest(world: &ServerWorld) -> bool {
     live.iter().all(is_reached) && world.nodes().filter(there).all(is_right)
 }
 
-/// Whether the voters of a group are the members of its keyspace, and stay so. Only its newest leader can tell, once it has committed an entry.
+/// Whether the voters and learners of a group are those that its keyspace names, and stay so. Only its newest leader can tell, once it has committed an entry.
 fn is_led_with_its_members(
     world: &ServerWorld,
     node: NodeId,
@@ -179,9 +180,12 @@ fn is_led_with_its_members(
     let raft = world.protocol(node)?.raft(group)?;
     let is_newest = world.oracles.newest_leader(group) == Some((raft.term(), node));
     let decides = raft.is_leader() && raft.term_at(raft.commit()) == Some(raft.term());
-    let voters = Membership::of(keyspace.members.iter().copied().map(NodeId));
+    let voters =
+        Membership::of((&keyspace.members - &keyspace.read_replicas).into_iter().map(NodeId));
+    let learners = keyspace.read_replicas.iter().copied().map(NodeId).collect();
+    let wanted = Membership { learners, ..voters };
     let configurations = [raft.membership(), raft.committed_membership()];
-    (is_newest && decides).then(|| configurations == [&voters; 2])
+    (is_newest && decides).then(|| configurations == [&wanted; 2])
 }
 
 /// Checks that a group changes its voters only while its keyspace moves.

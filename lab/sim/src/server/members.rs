@@ -14,6 +14,7 @@
 use super::addresses::{self, address, holder, urls};
 use super::catalogue::CatalogueThread;
 use super::joining::{self, Asking};
+use crate::client::bounded::Staleness;
 use crate::host::StartResult;
 use crate::oracles::expect;
 use crate::replica::machine::{App, Machine};
@@ -25,6 +26,7 @@ use quorate_node::{Admission, IncomingPeer, Node, Peers, REMOVED_REPLY_TIME, Req
 use quorate_raft::Membership;
 use quorate_storage::GroupId;
 use quorate_store::{Member, Members};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What the host of a member keeps in memory while the process runs.
@@ -39,6 +41,8 @@ pub struct HostState {
     pub(super) asking: Asking,
     /// The catalogue thread.
     pub(super) catalogue: CatalogueThread,
+    /// What the member knows about the age of its state of each group.
+    pub(crate) staleness: BTreeMap<GroupId, Staleness>,
 }
 
 /// The number of the job that ends a removed member.

@@ -18,8 +18,20 @@ const OFTEN: [&str; 7] = [
 
 #[test]
 fn ninety_worlds_with_many_keyspaces_keep_every_promise() {
+    run_all(0..90, &OFTEN);
+}
+
+/// Read replicas get no vote, and no member claims that its state is newer than it is.
+#[test]
+fn twenty_worlds_with_read_replicas_keep_every_promise() {
+    let often =
+        ["read replicas chosen", "bounded reads at learners", "read indices of missing writes"];
+    run_all((101..141).step_by(2), &often);
+}
+
+fn run_all(seeds: impl Iterator<Item = u64>, often: &[&str]) {
     let mut summaries = Vec::new();
-    for seed in 0..90 {
+    for seed in seeds {
         let plan = Plan::crowded(seed, 3 + seed % 3);
         match runner::run::<Replica<Node>>(plan) {
             Ok(summary) => summaries.push(summary),
@@ -27,7 +39,7 @@ fn ninety_worlds_with_many_keyspaces_keep_every_promise() {
         }
     }
     let marks = runner::marks(&summaries);
-    for mark in OFTEN {
+    for &mark in often {
         let reached = marks.get(mark).copied().unwrap_or(0);
         assert!(reached * 3 >= summaries.len() as u64, "{mark} in {reached} worlds only");
     }

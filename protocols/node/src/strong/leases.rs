@@ -180,6 +180,7 @@ impl LeaseChange {
             | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
+            | Action::Once(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

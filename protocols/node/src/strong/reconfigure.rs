@@ -91,7 +91,9 @@ impl Reconfiguration {
         let current = raft.membership();
         let mut target = Membership::default();
         let follows = |id: NodeId| id == raft.id() || raft.follows(id);
-        let waits = self.term.is_some() && !self.desired.iter().all(|seat| follows(seat.id));
+        // No change of voters waits for a read replica.
+        let is_awaited = |seat: &DesiredMember| !seat.learner && !follows(seat.id);
+        let waits = self.term.is_some() && self.desired.iter().any(is_awaited);
         for seat in self.seats(raft).iter() {
             let is_ready =
                 if self.term.is_some() { follows(seat.id) } else { raft.is_caught_up(seat.id) };

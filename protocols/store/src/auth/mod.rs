@@ -326,7 +326,7 @@ impl Auth {
             // Only members propose these; clients cannot.
             Action::LeaseCheckpoint { .. } | Action::LeaseRevoke { term: Some(_), .. } => Ok(()),
             Action::AuditCheckpoint { .. } => Ok(()),
-            Action::Put(_) | Action::Delete(_) | Action::Txn(_) => {
+            Action::Put(_) | Action::Delete(_) | Action::Txn(_) | Action::Once(_) => {
                 return touch::visit(action, &mut |touch| {
                     self.judge_touch_in(caller, keyspace, touch, &lease_keys)
                 });

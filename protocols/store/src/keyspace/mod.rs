@@ -32,6 +32,9 @@ pub const MAX_KEYSPACES: usize = 10_000;
 /// The longest name, in bytes.
 pub const MAX_KEYSPACE_NAME: usize = 64;
 
+/// Builds below this level cannot read keyspaces with read replicas.
+pub const READ_REPLICA_LEVEL: u32 = 9;
+
 /// A keyspace.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Keyspace {
@@ -45,6 +48,8 @@ pub struct Keyspace {
     pub settings: KeyspaceSettings,
     /// The members that shall keep it, ascending.
     pub members: Vec<u64>,
+    /// The members among them that do not vote, ascending.
+    pub read_replicas: Vec<u64>,
     /// The members that found its group. Empty once the group has reached its members for the first time: no member may found it any more. An eventual
     /// keyspace has no founders.
     pub founders: Vec<u64>,
@@ -78,6 +83,9 @@ pub enum KeyspaceChange {
     /// Moves a keyspace to these members.
     #[allow(missing_docs)]
     Move { id: u64, members: Vec<u64> },
+    /// Moves a strong keyspace to these voters and read replicas.
+    #[allow(missing_docs)]
+    MoveWithReadReplicas { id: u64, voters: Vec<u64>, read_replicas: Vec<u64> },
     /// The group of a keyspace has reached the members of this choice.
     #[allow(missing_docs)]
     Reach { id: u64, number: u64 },

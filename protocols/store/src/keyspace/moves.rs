@@ -9,10 +9,13 @@
 //!
 //! Each choice of members has a number. The group writes the number into its own log before it changes its configuration for that choice
 //! ([`Keyspaces::adopted`]). So a leader with an outdated catalogue sees that a newer choice was acted on, and changes nothing.
+//!
+//! A read replica is a member like any other here. A choice that only changes who votes is a move too.
 
 use super::{Keyspace, Keyspaces};
 use crate::StoreError;
 use quorate_base::mutant;
+use std::collections::BTreeSet;
 
 /// What a former member has of a keyspace.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -36,8 +39,20 @@ pub struct FormerMember {
 }
 
 impl Keyspace {
-    /// Chooses other members.
-    pub(super) fn move_to(&mut self, members: Vec<u64>) -> Result<(), StoreError> {
+    /// The members that are no read replicas, ascending.
+    pub fn voters(&self) -> Vec<u64> {
+        self.members.iter().copied().filter(|id| !self.read_replicas.contains(id)).collect()
+    }
+
+    /// Chooses other members. A member in both lists votes.
+    pub(super) fn move_to(
+        &mut self,
+        voters: Vec<u64>,
+        read_replicas: &[u64],
+    ) -> Result<(), StoreError> {
+        let members = BTreeSet::from_iter(voters.iter().chain(read_replicas).copied());
+        let members = Vec::from_iter(members);
+        let read_replicas = members.iter().copied().filter(|id| !voters.contains(id)).collect();
         let removes = |id: &&u64| {
             self.former.get(id).is_some_and(|former| former.stage == Stage::Removes)
                 && !self.members.contains(id)
@@ -46,7 +61,9 @@ impl Keyspace {
         if let Some(id) = members.iter().find(removes) {
             return Err(StoreError::StillRemoves { id: *id });
         }
-        if self.members == members {
+        let has_same_roles =
+            std::mem::replace(&mut self.read_replicas, read_replicas) == self.read_replicas;
+        if self.members == members && (has_same_roles || mutant!(MOVE_903_ROLES_WITHOUT_A_MOVE)) {
             return Ok(());
         }
         for id in self.members.iter().filter(|id| !members.contains(id)) {

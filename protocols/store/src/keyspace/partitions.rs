@@ -24,7 +24,7 @@ impl Keyspace {
     pub(super) fn assign(&mut self, layout: &Layout) -> Result<(), StoreError> {
         let expected = self.layout().moving_to(layout.target().clone(), layout.lost().to_vec());
         if self.kind.is_leaderless() && *layout == expected {
-            self.move_to(layout.target().nodes().iter().map(|node| node.0).collect())?;
+            self.move_to(layout.target().nodes().iter().map(|node| node.0).collect(), &[])?;
             self.set_layout(expected);
         }
         Ok(())

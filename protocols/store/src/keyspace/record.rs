@@ -14,8 +14,34 @@ const MOVED: u8 = 2;
 const EVENTUAL: u8 = 3;
 /// As [`EVENTUAL`]. The kind, the rule for conflicts, the members that have finished a phase, and the layout follow.
 const PARTITIONED: u8 = 4;
+/// The version of the records of keyspaces with read replicas: their wanted number and their ids follow, then a record of another version.
+const READ_REPLICAS: u8 = 9;
 
 pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
+    let mut out = Vec::new();
+    if keyspace.uses_read_replicas() {
+        out.put_u8(READ_REPLICAS);
+        out.put_u32(keyspace.settings.read_replicas);
+        out.put_u32(keyspace.read_replicas.len() as u32);
+        keyspace.read_replicas.iter().for_each(|member| out.put_u64(*member));
+    }
+    out.extend(encode_rest(keyspace));
+    out
+}
+
+pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
+    let Some(mut rest) = record.strip_prefix(&[READ_REPLICAS]) else {
+        return decode_rest(id, record);
+    };
+    let (wanted, count) = (rest.try_get_u32().ok()?, rest.try_get_u32().ok()?);
+    let read_replicas = (0..count).map(|_| rest.try_get_u64().ok()).collect::<Option<_>>()?;
+    let mut keyspace = decode_rest(id, rest)?;
+    (keyspace.settings.read_replicas, keyspace.read_replicas) = (wanted, read_replicas);
+    Some(keyspace)
+}
+
+/// Encodes everything but the read replicas.
+fn encode_rest(keyspace: &Keyspace) -> Vec<u8> {
     let Keyspace { name, kind, settings, members, founders, .. } = keyspace;
     let version = match settings.level(*kind) {
         _ if keyspace.assigned.is_some() => PARTITIONED,
@@ -59,7 +85,7 @@ pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
     out
 }
 
-pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
+fn decode_rest(id: u64, record: &[u8]) -> Option<Keyspace> {
     let mut rest = record;
     let mut take = |count: usize| {
         let (head, tail) = rest.split_at_checked(count)?;
@@ -110,7 +136,7 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
         max_requests,
         write,
         read,
-        conflicts: Conflicts::default(),
+        ..KeyspaceSettings::default()
     };
     let keyspace = Keyspace { id, name, kind, settings, members, founders, ..Keyspace::default() };
     let keyspace = Keyspace { moves, number, former, ..keyspace };

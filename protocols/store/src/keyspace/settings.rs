@@ -1,6 +1,6 @@
 //! What an operator decides about a keyspace.
 
-use super::{Keyspace, KeyspaceChange, KeyspaceKind};
+use super::{Keyspace, KeyspaceChange, KeyspaceKind, READ_REPLICA_LEVEL};
 use crate::downgrade::PLACE_LEVEL;
 use crate::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, StoreError};
 use std::fmt;
@@ -54,6 +54,8 @@ pub struct KeyspaceSettings {
     pub read: u32,
     /// Only an eventual keyspace has this setting. It cannot be changed after the creation.
     pub conflicts: Conflicts,
+    /// The number of further members that keep a strong keyspace without a vote.
+    pub read_replicas: u32,
 }
 
 /// A change of [`KeyspaceSettings`]. `None` leaves a field as it is.
@@ -68,6 +70,7 @@ pub struct KeyspaceSettingsChange {
     pub max_requests: Option<u64>,
     pub write: Option<u32>,
     pub read: Option<u32>,
+    pub read_replicas: Option<u32>,
 }
 
 /// What the catalogue refuses because of the two kinds.
@@ -84,6 +87,8 @@ pub enum EventualError {
     Used { name: String },
     /// A strong keyspace was given a rule for conflicts.
     NoConflicts,
+    /// A keyspace without a leader was given read replicas.
+    NoReadReplicas,
 }
 
 impl From<EventualError> for StoreError {
@@ -107,6 +112,7 @@ impl fmt::Display for EventualError {
                 write!(f, "{setting} is {value}, above the number of replicas, {replicas}")
             }
             EventualError::NoConflicts => f.write_str("a strong keyspace orders all writes, so it has no conflicts: create an eventual or a causal keyspace"),
+            EventualError::NoReadReplicas => f.write_str("only a strong keyspace has read replicas: every replica of this kind answers reads, so raise the number of replicas"),
             EventualError::Used { name } => write!(
                 f,
                 "keyspace {name:?} is eventual or causal, which the older version cannot read: delete it first"
@@ -118,6 +124,9 @@ impl fmt::Display for EventualError {
 impl KeyspaceSettings {
     /// The level of the first builds that have these settings for this kind.
     pub(super) fn level(&self, kind: KeyspaceKind) -> u32 {
+        if self.read_replicas > 0 {
+            return kind.level().max(READ_REPLICA_LEVEL);
+        }
         let has_limits = self.max_bytes > 0 || self.max_keys > 0 || self.max_requests > 0;
         if self.conflicts != Conflicts::default() || kind.is_leaderless() && has_limits {
             return kind.level().max(PARTITION_LEVEL);
@@ -141,6 +150,7 @@ impl KeyspaceSettings {
             write: change.write.unwrap_or(self.write),
             read: change.read.unwrap_or(self.read),
             conflicts: self.conflicts,
+            read_replicas: change.read_replicas.unwrap_or(self.read_replicas),
         }
     }
 }
@@ -177,6 +187,11 @@ impl Keyspace {
         (setting > 0).then_some(setting as usize)
     }
 
+    /// True if the keyspace has read replicas, or shall get some.
+    pub(super) fn uses_read_replicas(&self) -> bool {
+        self.settings.read_replicas > 0 || !self.read_replicas.is_empty()
+    }
+
     /// Checks the settings that depend on the kind.
     pub(super) fn check_settings(&self) -> Result<(), StoreError> {
         let (kind, settings) = (self.kind, &self.settings);
@@ -200,6 +215,9 @@ impl Keyspace {
         if kind == KeyspaceKind::Strong && settings.conflicts != Conflicts::default() {
             return Err(EventualError::NoConflicts.into());
         }
+        if kind.is_leaderless() && settings.read_replicas > 0 {
+            return Err(EventualError::NoReadReplicas.into());
+        }
         // The keyspace may have fewer members than replicas, or get fewer replicas.
         let members = self.members.len() as u32;
         let replicas =
@@ -218,6 +236,10 @@ impl KeyspaceChange {
     pub fn level(&self) -> u32 {
         match self {
             KeyspaceChange::Create { kind, settings, .. } => settings.level(*kind),
+            KeyspaceChange::Alter { settings, .. } if settings.read_replicas.is_some() => {
+                READ_REPLICA_LEVEL
+            }
+            KeyspaceChange::MoveWithReadReplicas { .. } => READ_REPLICA_LEVEL,
             KeyspaceChange::Alter { settings, .. }
                 if settings.write.or(settings.read).is_some() =>
             {

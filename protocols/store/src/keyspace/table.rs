@@ -3,7 +3,7 @@
 use super::record::{decode, encode};
 use super::{
     DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, MAX_KEYSPACE_NAME, MAX_KEYSPACES,
-    MemberPlace,
+    MemberPlace, READ_REPLICA_LEVEL,
 };
 use crate::applier::Applier;
 use crate::downgrade::{KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
@@ -78,10 +78,15 @@ impl Keyspaces {
     /// Checks whether builds of a level can read this catalogue.
     ///
     /// # Errors
-    /// [`StoreError::KeyspacesUsed`], [`EventualError::Used`], [`StoreError::KeyspacesMoved`] and [`StoreError::PlacesUsed`].
+    /// [`StoreError::KeyspacesUsed`], [`StoreError::ReadReplicasUsed`], [`EventualError::Used`], [`StoreError::KeyspacesMoved`] and [`StoreError::PlacesUsed`].
     pub fn check_level(&self, level: u32) -> Result<(), StoreError> {
         if level < KEYSPACE_LEVEL && self.were_used() {
             return Err(StoreError::KeyspacesUsed);
+        }
+        if let Some(keyspace) =
+            self.all().find(|it| level < READ_REPLICA_LEVEL && it.uses_read_replicas())
+        {
+            return Err(StoreError::ReadReplicasUsed { name: keyspace.name.clone() });
         }
         let is_unreadable = |keyspace: &&Keyspace| {
             let has_new_layout = keyspace.assigned.is_some() && level < PARTITION_LEVEL;
@@ -132,11 +137,9 @@ impl Keyspaces {
                     keyspace.founders.clear();
                 }
             }),
-            KeyspaceChange::Move { id, members } => {
-                let members = distinct(members)?;
-                let keyspace = self.get_mut(*id)?;
-                keyspace.move_to(members)?;
-                Ok(Changed::Keyspace(keyspace.clone()))
+            KeyspaceChange::Move { id, members } => self.move_to(*id, members, &[]),
+            KeyspaceChange::MoveWithReadReplicas { id, voters, read_replicas } => {
+                self.move_to(*id, voters, read_replicas)
             }
             KeyspaceChange::Reach { id, number } => self.edit(*id, |it| it.reached(*number)),
             KeyspaceChange::Leave { id, member, term } => {
@@ -166,6 +169,18 @@ impl Keyspaces {
                 Ok(Changed::Member(*id))
             }
         }
+    }
+
+    fn move_to(
+        &mut self,
+        id: u64,
+        voters: &[u64],
+        read_replicas: &[u64],
+    ) -> Result<Changed, StoreError> {
+        let voters = distinct(voters)?;
+        let keyspace = self.get_mut(id)?;
+        keyspace.move_to(voters, read_replicas)?;
+        Ok(Changed::Keyspace(keyspace.clone()))
     }
 
     fn edit(&mut self, id: u64, edit: impl FnOnce(&mut Keyspace)) -> Result<Changed, StoreError> {
@@ -297,6 +312,9 @@ impl<E: Engine> Applier<E> {
             KeyspaceChange::Create { members, .. }
             | KeyspaceChange::Place { members, .. }
             | KeyspaceChange::Move { members, .. } => members.as_slice(),
+            KeyspaceChange::MoveWithReadReplicas { voters, read_replicas, .. } => {
+                &[&voters[..], read_replicas].concat()
+            }
             KeyspaceChange::Member { id, .. } => std::slice::from_ref(id),
             KeyspaceChange::Alter { .. }
             | KeyspaceChange::Settle { .. }

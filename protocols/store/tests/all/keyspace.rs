@@ -170,3 +170,30 @@ fn a_cluster_with_an_eventual_keyspace_cannot_go_back_to_builds_that_know_none()
     done(&mut store, Action::Keyspace(KeyspaceChange::Delete { id: 1 }));
     done(&mut store, downgrade(5));
 }
+
+#[test]
+fn read_replicas_survive_a_restart_and_prevent_a_downgrade_until_they_are_gone() {
+    let mut store = with_members();
+    let settings = KeyspaceSettings { read_replicas: 1, ..Default::default() };
+    let refused = apply(&mut store, create(KeyspaceKind::Eventual, settings.clone())).result;
+    assert_eq!(refused, Err(EventualError::NoReadReplicas.into()));
+    done(&mut store, create(KeyspaceKind::Strong, settings));
+    let (voters, read_replicas) = (vec![3, 1], vec![2]);
+    let demote = KeyspaceChange::MoveWithReadReplicas { id: 1, voters, read_replicas };
+    let none = KeyspaceSettingsChange { read_replicas: Some(0), ..Default::default() };
+    for action in [Action::Keyspace(demote), alter(none)] {
+        done(&mut store, action);
+        let before = store.publish().unwrap().view.keyspaces().clone();
+        store = Applier::open(store.into_engine(), Options::default()).unwrap();
+        assert_eq!(*store.keyspaces(), before);
+        let keyspace = before.get(1).unwrap();
+        assert_eq!(
+            (keyspace.voters(), keyspace.members.len(), keyspace.number),
+            (vec![1, 3], 3, 1)
+        );
+        let used = StoreError::ReadReplicasUsed { name: "carts".to_owned() };
+        assert_eq!(apply(&mut store, downgrade(8)).result, Err(used));
+    }
+    done(&mut store, Action::Keyspace(KeyspaceChange::Move { id: 1, members: vec![1, 3] }));
+    done(&mut store, downgrade(8));
+}

@@ -18,7 +18,7 @@ fn busy(seed: u64, entries: u64) -> Store {
     store
 }
 
-fn chunks(view: &View<MemView>, max_bytes: usize) -> Vec<Bytes> {
+pub fn chunks(view: &View<MemView>, max_bytes: usize) -> Vec<Bytes> {
     let (mut all, mut after) = (Vec::new(), None::<Bytes>);
     loop {
         let chunk = view.chunk(after.as_deref(), max_bytes).unwrap();
@@ -30,7 +30,7 @@ fn chunks(view: &View<MemView>, max_bytes: usize) -> Vec<Bytes> {
     }
 }
 
-fn install(chunks: &[Bytes]) -> Result<Store, InstallError> {
+pub fn install(chunks: &[Bytes]) -> Result<Store, InstallError> {
     let mut installer = Installer::new(MemEngine::new())?;
     for chunk in chunks {
         installer.push(chunk)?;

@@ -318,18 +318,28 @@ fn lines(output: &mut Output, item: &Item) {
     output.value_only = value_only;
 }
 
+/// Prints how an answer was served, as fields. Only strong keyspaces have positions.
 fn fields_of(output: &mut Output, served: &Served) {
     output.field("Level", served.level().as_str_name());
+    if !served.position.is_empty() {
+        served.staleness_ms.into_iter().for_each(|age| output.field("StalenessMs", age));
+        return output.quoted("Position", &served.position);
+    }
     output.field("Replicas", served.replicas);
     output.field("AllReplicas", served.all_replicas);
 }
 
-fn served(served: &Served) -> String {
-    Object::new()
-        .string("level", served.level().as_str_name())
-        .value("replicas", served.replicas)
-        .value("all_replicas", served.all_replicas)
-        .end()
+/// How an answer was served, as JSON.
+pub fn served(served: &Served) -> String {
+    let object = Object::new().string("level", served.level().as_str_name());
+    if !served.position.is_empty() {
+        let staleness = served.staleness_ms.map(|age| age.to_string());
+        return object
+            .optional("staleness_ms", staleness)
+            .string("position", &served.position)
+            .end();
+    }
+    object.value("replicas", served.replicas).value("all_replicas", served.all_replicas).end()
 }
 
 fn item_json(item: &Item) -> String {
@@ -340,6 +350,8 @@ fn item_json(item: &Item) -> String {
     Object::new()
         .some_bytes("key", &item.key)
         .some_bytes("value", &item.value)
+        .some_string("version", &item.version)
+        .some("lease", item.lease)
         .optional("siblings", Some(item.values()).filter(|all| all.len() > 1).map(list))
         .optional("flag", item.flag().map(|flag| flag.to_string()))
         .optional("members", item.members().map(list))

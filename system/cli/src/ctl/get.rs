@@ -13,6 +13,7 @@ use super::answers;
 use super::eventual::{self, Compare, Sort, unless_eventual};
 use super::failure::{BAD_FEATURE, Failure};
 use super::global::Global;
+use super::level::{self, Freshness};
 use super::output::Format;
 
 /// Gets the key or a range of keys
@@ -23,6 +24,7 @@ use super::output::Format;
   quorate get a m --limit 10           the first ten keys from a up to, not including, m
   quorate get foo --rev 5              foo as it was at revision 5
   quorate get --prefix '' --keys-only  all keys
+  quorate get foo --max-staleness 200ms       from the asked member's own state, if that is at most 200 ms old
   quorate get foo --keyspace carts --read 3   the newest value of three replicas of an eventual keyspace")]
 pub struct Arguments {
     /// The key, and optionally the end of a range (not included)
@@ -74,12 +76,15 @@ pub struct Arguments {
     #[arg(long, default_value_t = 0)]
     max_mod_rev: i64,
     #[command(flatten)]
+    freshness: Freshness,
+    #[command(flatten)]
     compare: Compare,
     #[command(flatten)]
     sort: Sort,
 }
 
-pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
+pub async fn run(mut arguments: Arguments, global: &Global) -> Result<(), Failure> {
+    let freshness = std::mem::take(&mut arguments.freshness);
     let (print_value_only, count_only) = (arguments.print_value_only, arguments.count_only);
     let (in_pieces, Compare { read }, sort) = (arguments.stream, arguments.compare, arguments.sort);
     let request = arguments.request()?;
@@ -92,6 +97,15 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     }
     output.value_only = print_value_only;
     let client = global.client()?;
+    if freshness.is_chosen() {
+        if read > 0 || sort.serial {
+            return Err(Failure::arguments(
+                "--read and --serial choose a level too: leave --level and --max-staleness out",
+            ));
+        }
+        level::get(&mut output, &client, request, freshness).await?;
+        return output.flush();
+    }
     let answer = match in_pieces {
         _ if read > 0 || sort.serial || super::session::is_used() => None,
         true => unless_eventual(client.range_stream(request.clone()).await)?,
@@ -114,6 +128,11 @@ impl Arguments {
             let message =
                 "get command needs one argument as key and an optional argument as range_end";
             return Err(Failure::arguments(message));
+        }
+        if self.freshness.is_chosen() {
+            return Err(Failure::arguments(
+                "--level and --max-staleness do not work in a transaction",
+            ));
         }
         if self.keys_only && self.count_only {
             let message =

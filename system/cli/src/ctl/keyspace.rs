@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Subcommand, ValueEnum};
 use quorate_client::Client;
 use quorate_client::native::{
     Conflicts, KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest,
@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::access;
 use super::failure::{ERROR, Failure};
 use super::global::Global;
+use super::keyspace_settings::{Settings, check_read_replicas};
 use super::output::{Format, Output};
 
 /// The commands below `keyspace`.
@@ -27,6 +28,7 @@ Examples:
   quorate keyspace create orders
   quorate put a 1 --keyspace orders
   quorate keyspace create stock --replicas 5 --max-keys 1000000
+  quorate keyspace create prices --replicas 3 --read-replicas 2
 
 An eventual keyspace takes writes at every replica, also while some of them are down. Clients of Redis reach it. A read sees the newest
 acknowledged write if --write and --read together exceed the number of replicas:
@@ -171,85 +173,12 @@ pub fn conflicts(keyspace: &KeyspaceInfo) -> Option<String> {
     is_leaderless(keyspace).then(|| name.to_lowercase().replace('_', "-"))
 }
 
-/// The settings of a keyspace. A limit of 0 is no limit.
-#[derive(Debug, Args)]
-pub struct Settings {
-    /// How many members have a copy of each key [default: 3, or as many as there are]
-    #[arg(long)]
-    replicas: Option<u32>,
-    /// Most bytes of keys and values, old versions included (512M, 4G)
-    #[arg(long, value_parser = bytes)]
-    max_bytes: Option<u64>,
-    /// Most keys
-    #[arg(long)]
-    max_keys: Option<u64>,
-    /// Most leases of a strong keyspace
-    #[arg(long)]
-    max_leases: Option<u64>,
-    /// Most watchers of a strong keyspace at each member
-    #[arg(long)]
-    max_watchers: Option<u64>,
-    /// Most requests that each member takes in a second
-    #[arg(long)]
-    max_requests: Option<u64>,
-    /// How many replicas of an eventual keyspace must have a write on disk before it is acknowledged [default: a majority]
-    #[arg(long, value_name = "REPLICAS")]
-    write: Option<u32>,
-    /// How many replicas of an eventual keyspace a read compares [default: a majority]
-    #[arg(long, value_name = "REPLICAS")]
-    read: Option<u32>,
-}
-
-fn bytes(text: &str) -> Result<u64, String> {
-    crate::check::size(text).map(|bytes| bytes as u64)
-}
-
-impl Settings {
-    fn of_new(&self, conflicts: Rule) -> KeyspaceSettings {
-        KeyspaceSettings {
-            replicas: self.replicas.unwrap_or_default(),
-            max_bytes: self.max_bytes.unwrap_or_default(),
-            max_keys: self.max_keys.unwrap_or_default(),
-            max_leases: self.max_leases.unwrap_or_default(),
-            max_watchers: self.max_watchers.unwrap_or_default(),
-            max_requests: self.max_requests.unwrap_or_default(),
-            write: self.write.unwrap_or_default(),
-            read: self.read.unwrap_or_default(),
-            conflicts: Conflicts::from(conflicts).into(),
-        }
-    }
-
-    fn of_altered(self, name: String) -> KeyspaceAlterRequest {
-        let Self {
-            replicas,
-            max_bytes,
-            max_keys,
-            max_leases,
-            max_watchers,
-            max_requests,
-            write,
-            read,
-        } = self;
-        KeyspaceAlterRequest {
-            name,
-            replicas,
-            max_bytes,
-            max_keys,
-            max_leases,
-            max_watchers,
-            max_requests,
-            write,
-            read,
-        }
-    }
-}
-
 pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     let mut output = global.output()?;
     let client = global.client()?;
     match command {
         Command::Create { name, kind, conflicts, settings } => {
-            let answer = create(&client, name, kind, settings.of_new(conflicts)).await?;
+            let answer = create(&client, name, kind, settings.of_new(conflicts.into())).await?;
             print_one(&mut output, answer, "created")?;
         }
         Command::List => {
@@ -288,7 +217,9 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
                     "name a setting to change: see quorate keyspace alter --help",
                 ));
             }
-            print_one(&mut output, client.keyspace_alter(request).await?, "changed")?;
+            let answer = client.keyspace_alter(request.clone()).await?;
+            check_read_replicas(&answer, request.read_replicas)?;
+            print_one(&mut output, answer, "changed")?;
         }
         Command::Sync { name } => {
             let answer = client.keyspace_sync(KeyspaceSyncRequest { name: name.clone() }).await?;
@@ -322,6 +253,7 @@ async fn create(
     let kind = KeyspaceKind::from(kind).into();
     let request = KeyspaceCreateRequest { name, kind, settings: Some(settings) };
     let answer = client.keyspace_create(request).await?;
+    check_read_replicas(&answer, Some(settings.read_replicas))?;
     let created = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings);
     if created.is_some_and(|created| created.conflicts != settings.conflicts) {
         let why = "an older member created the keyspace without --conflicts: delete the keyspace, and upgrade all members";
@@ -404,6 +336,7 @@ fn fields(output: &mut Output, keyspace: &KeyspaceInfo) {
     }
     let settings = keyspace.settings.unwrap_or_default();
     output.field("Replicas", settings.replicas);
+    output.field("ReadReplicas", settings.read_replicas);
     output.field("MaxBytes", settings.max_bytes);
     output.field("MaxKeys", settings.max_keys);
     output.field("MaxLeases", settings.max_leases);
@@ -418,6 +351,7 @@ fn fields(output: &mut Output, keyspace: &KeyspaceInfo) {
         output.field("Leads", replica.leads);
         output.quoted("Zone", &replica.zone);
         output.quoted("Why", &replica.why);
+        output.field("ReadReplica", replica.read_replica);
     }
     if !keyspace.shortage.is_empty() {
         output.quoted("Shortage", &keyspace.shortage);
@@ -458,16 +392,20 @@ const HEADING: [&str; 6] = ["NAME", "KIND", "REPLICAS", "KEYS", "BYTES", "KEPT B
 
 fn row(keyspace: &KeyspaceInfo) -> Vec<String> {
     let (keys, bytes) = (figure(keyspace.keys), figure(keyspace.bytes));
-    let replicas = super::ring::owners(keyspace, 0).len().to_string();
+    let all = super::ring::owners(keyspace, 0).len();
+    let replicas = match keyspace.replicas.iter().filter(|replica| replica.read_replica).count() {
+        0 => all.to_string(),
+        read_replicas => format!("{}+{read_replicas}", all - read_replicas),
+    };
     vec![keyspace.name.clone(), kind(keyspace).to_owned(), replicas, keys, bytes, keepers(keyspace)]
 }
 
 fn as_json(keyspace: &KeyspaceInfo) -> Value {
     let settings = keyspace.settings.unwrap_or_default();
     let replica = |replica: &KeyspaceReplica| {
-        let KeyspaceReplica { member, name, leads, zone, why, partitions } = replica;
+        let KeyspaceReplica { member, name, leads, zone, why, partitions, read_replica } = replica;
         let member = format!("{member:x}");
-        json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why, "partitions": partitions})
+        json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why, "partitions": partitions, "readReplica": read_replica})
     };
     let replicas: Vec<Value> = keyspace.replicas.iter().map(replica).collect();
     let permission = |KeyspacePermission { role, permission }: &KeyspacePermission| {
@@ -487,6 +425,7 @@ fn as_json(keyspace: &KeyspaceInfo) -> Value {
         "bytes": keyspace.bytes,
         "settings": {
             "replicas": settings.replicas,
+            "readReplicas": settings.read_replicas,
             "maxBytes": settings.max_bytes,
             "maxKeys": settings.max_keys,
             "maxLeases": settings.max_leases,

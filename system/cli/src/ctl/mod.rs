@@ -29,13 +29,16 @@ mod failure;
 mod get;
 mod global;
 mod guard;
+mod history;
 mod id;
 mod info;
 mod json;
 mod keeper;
 mod keyspace;
+mod keyspace_settings;
 mod latch;
 mod lease;
+mod level;
 mod lock;
 mod login;
 mod make_mirror;
@@ -84,6 +87,7 @@ enum Command {
     Get(Box<get::Arguments>),
     Put(put::Arguments),
     Del(del::Arguments),
+    History(history::Arguments),
     /// Adds to counters of eventual keyspaces, and reads them
     #[command(subcommand)]
     Counter(values::Counter),
@@ -201,6 +205,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Get(arguments) => get::run(*arguments, global).await,
         Command::Put(arguments) => put::run(arguments, global).await,
         Command::Del(arguments) => del::run(arguments, global).await,
+        Command::History(arguments) => history::run(arguments, global).await,
         Command::Counter(command) => values::counter(command, global).await,
         Command::Set(command) => values::set(command, global).await,
         Command::Hash(command) => values::hash(command, global).await,

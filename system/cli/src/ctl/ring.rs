@@ -11,7 +11,7 @@ use quorate_client::native::{
 };
 use quorate_node::placement::Placement;
 use quorate_ring::{Assignment, NodeId, PARTITIONS, hashed, partition};
-use quorate_store::{DEFAULT_KEYSPACE, KeyspaceKind, MAX_WEIGHT, MemberPlace};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, MAX_WEIGHT, MemberPlace};
 
 use super::failure::{ERROR, Failure};
 use super::global::Global;
@@ -133,7 +133,12 @@ impl Forecast {
         let next = match KeyspaceKind::from(keyspace.kind()).is_leaderless() {
             true => placement.assignment(&name, replicas),
             false => {
-                Assignment::everywhere(placement.owners(&name, replicas).into_iter().map(NodeId))
+                let (voters, up) =
+                    (placement.owners(&name, replicas), names.keys().copied().collect());
+                let settings = keyspace.settings.unwrap_or_default().into();
+                let new = Keyspace { name: name.clone(), settings, ..Keyspace::default() };
+                let read_replicas = placement.read_replicas(&new, &voters, &up);
+                Assignment::everywhere(voters.into_iter().chain(read_replicas).map(NodeId))
             }
         };
         let joining = |partition| {

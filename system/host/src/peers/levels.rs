@@ -15,7 +15,7 @@
 
 use quorate_base::NodeId;
 use quorate_storage::files;
-use quorate_store::{Action, Caller, IDS_LEVEL, RIGHTS_LEVEL};
+use quorate_store::{Action, Caller, IDS_LEVEL, Once, RIGHTS_LEVEL};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -25,7 +25,7 @@ use std::sync::Mutex;
 /// 1: keys, transactions, leases, compactions, alarms. 2: callers, members, users and roles,
 /// checkpoints of audit logs. 3: downgrades. 4: keyspaces. 5: rights on keyspaces, zones and
 /// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
-/// 8: unique ids. 9: causal keyspaces.
+/// 8: unique ids. 9: causal keyspaces; read replicas and operation ids in strong ones.
 pub const LEVEL: u32 = 9;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
@@ -65,6 +65,7 @@ pub fn needed(caller: &Caller, action: &Action) -> u32 {
         }
         Action::Downgrade(_) => 3,
         Action::Ids(_) => IDS_LEVEL,
+        Action::Once(_) => Once::LEVEL,
         Action::Keyspace(change) => change.level(),
     };
     let by_caller = if *caller == Caller::default() { OLDEST } else { 2 };
@@ -163,6 +164,8 @@ mod tests {
         let (role, range) = ("r".into(), quorate_store::KeyRange::all());
         let revoke = quorate_store::AuthChange::RoleRevokeIn { keyspace: 1, role, range };
         assert_eq!(needed(&called, &Action::Auth(revoke)), 5);
+        let once = Once { client: 1, sequence: 1, received: 1, request: 1, action: plain };
+        assert_eq!(needed(&Caller::default(), &Action::Once(Box::new(once))), 9);
     }
 
     #[test]

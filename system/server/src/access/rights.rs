@@ -55,6 +55,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::LeaseLeaseLeases => Needs::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataUpdate => Needs::Keys,
         Rpc::DataScan | Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Needs::Keys,
+        Rpc::DataHistory => Needs::Keys,
         Rpc::DataNewOperationId => Needs::User,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
         Rpc::RedisExecute => Needs::Keys,

@@ -56,7 +56,7 @@ pub fn item(pair: mvccpb::KeyValue) -> pb::Item {
     pb::Item { key, value, version: mod_revision.to_string(), lease, ..pb::Item::default() }
 }
 
-/// Converts a write, without its condition.
+/// Converts a write, without its condition and its id.
 pub fn put(request: pb::DataPutRequest) -> Result<Put, Status> {
     no_context_or_id(&request.context, request.operation_id)?;
     let pb::DataPutRequest { key, value, lease, write_replicas, expire_after_ms, .. } = request;
@@ -76,12 +76,13 @@ pub fn no_quorums<const N: usize>(asked: [u32; N]) -> Result<(), Status> {
     Err(only_in_eventual("quorums that a request chooses", instead))
 }
 
-/// Refuses a write with a context or an operation id.
+/// Refuses a write with a context, and an operation of a transaction with an id of its own.
 pub fn no_context_or_id(context: &str, id: Option<pb::OperationId>) -> Result<(), Status> {
-    if context.is_empty() && id.is_none() {
-        return Ok(());
+    if !context.is_empty() {
+        return Err(only_in_eventual("contexts", "write with if_version"));
     }
-    Err(only_in_eventual("contexts and operation ids", "write with if_version"))
+    let why = "quorate: an operation has an operation_id: set it for the transaction";
+    if id.is_none() { Ok(()) } else { Err(Status::invalid_argument(why)) }
 }
 
 /// Refuses changes of counters, sets and hashes.
@@ -150,6 +151,10 @@ pub fn succeeded(conditions: &[pb::Condition], answer: Answer) -> Result<Vec<Ans
     let Answer::Txn { succeeded, answers } = answer else { return Err(errors::mismatch(&answer)) };
     if succeeded {
         return Ok(answers);
+    }
+    if answers.is_empty() {
+        // The transaction was repeated, and the keys that it has read are compacted.
+        return Err(Status::aborted("quorate: a condition did not hold at the first attempt"));
     }
     for (condition, answer) in conditions.iter().zip(&answers) {
         let Answer::Range(found) = answer else { return Err(errors::mismatch(answer)) };

@@ -2,10 +2,12 @@
 //!
 //! In strong keyspaces the service uses the same functions for rights, limits, fencing and large responses as etcd's services. [`served`] chooses the state
 //! that a response shows and says how old it can be, [`convert`] turns messages into the store's types, [`scan`] and [`watch`] serve the
-//! two streams, and [`outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces.
+//! two streams, [`history`] reads earlier versions, [`once`] handles operation ids, and [`outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces.
 
 mod convert;
 mod eventual;
+mod history;
+mod once;
 pub mod outcome;
 mod scan;
 mod served;
@@ -66,15 +68,16 @@ impl DataService {
         &self,
         caller: Caller,
         session: &CallSession,
-        request: pb::DataPutRequest,
+        mut request: pb::DataPutRequest,
     ) -> Result<pb::DataPutResponse, Status> {
         check_level(request.level)?;
+        let id = request.operation_id.take();
         let condition = condition(&request.key, request.if_version.clone());
         let put = convert::put(request)?;
-        let revision = match condition {
-            None => self.apply(caller, session, Action::Put(put)).await?.1,
+        let (_, revision) = match condition {
+            None => self.apply(caller, session, id, Action::Put(put)).await?,
             Some(condition) => {
-                self.commit(caller, session, &[condition], vec![TxnOp::Put(put)]).await?.1
+                self.apply_if(caller, session, id, condition, TxnOp::Put(put)).await?
             }
         };
         let served = Some(linearizable_at(revision));
@@ -89,17 +92,14 @@ impl DataService {
     ) -> Result<pb::DataDeleteResponse, Status> {
         check_level(request.level)?;
         convert::no_quorums([request.write_replicas, request.read_replicas])?;
-        convert::no_context_or_id(&request.context, request.operation_id)?;
-        let condition = condition(&request.key, request.if_version);
+        convert::no_context_or_id(&request.context, None)?;
+        let (id, condition) = (request.operation_id, condition(&request.key, request.if_version));
         let range = KeyRange::single(checked_key(request.key)?);
         let delete = Delete { range, prev_kv: false };
         let (answer, revision) = match condition {
-            None => self.apply(caller, session, Action::Delete(delete)).await?,
+            None => self.apply(caller, session, id, Action::Delete(delete)).await?,
             Some(condition) => {
-                let operations = vec![TxnOp::Delete(delete)];
-                let (mut answers, revision) =
-                    self.commit(caller, session, &[condition], operations).await?;
-                (answers.pop().ok_or_else(|| errors::mismatch(&answers))?, revision)
+                self.apply_if(caller, session, id, condition, TxnOp::Delete(delete)).await?
             }
         };
         let Answer::Delete { deleted, .. } = answer else { return Err(errors::mismatch(&answer)) };
@@ -107,17 +107,20 @@ impl DataService {
         Ok(pb::DataDeleteResponse { served, existed: deleted > 0 })
     }
 
-    /// Applies all operations if all conditions hold. Returns their answers and the revision.
-    async fn commit(
+    /// Applies an operation if a condition holds. Returns its answer and the revision.
+    async fn apply_if(
         &self,
         caller: Caller,
         session: &CallSession,
-        conditions: &[pb::Condition],
-        operations: Vec<TxnOp>,
-    ) -> Result<(Vec<Answer>, i64), Status> {
-        let txn = self.transaction(conditions, operations)?;
-        let (answer, revision) = self.apply(caller, session, Action::Txn(txn)).await?;
-        Ok((convert::succeeded(conditions, answer)?, revision))
+        id: Option<pb::OperationId>,
+        condition: pb::Condition,
+        operation: TxnOp,
+    ) -> Result<(Answer, i64), Status> {
+        let conditions = [condition];
+        let txn = self.transaction(&conditions, vec![operation])?;
+        let (answer, revision) = self.apply(caller, session, id, Action::Txn(txn)).await?;
+        let mut answers = convert::succeeded(&conditions, answer)?;
+        Ok((answers.pop().ok_or_else(|| errors::mismatch(&answers))?, revision))
     }
 
     /// Replicates a write, and records its revision in the session. Returns the answer and the revision.
@@ -125,8 +128,10 @@ impl DataService {
         &self,
         caller: Caller,
         session: &CallSession,
+        id: Option<pb::OperationId>,
         action: Action,
     ) -> Result<(Answer, i64), Status> {
+        let action = once::with_id(action, id)?;
         let (answer, revision) = settled(self.0.write(caller, action).await?)?;
         // Every answer but that of a plain put tells something about the state.
         if !matches!(answer, Answer::Put { .. }) {
@@ -290,22 +295,22 @@ impl Data for DataService {
             max_staleness_ms,
             operation_id,
         } = request.into_inner();
-        convert::no_context_or_id("", operation_id)?;
         check_level(level)?;
         let operations = operations.into_iter().map(operation).collect::<Result<Vec<_>, _>>()?;
         let reads_only = operations.iter().all(|operation| matches!(operation, TxnOp::Range(_)));
-        let (answers, served) = if reads_only {
-            let txn = self.transaction(&conditions, operations)?;
+        let txn = self.transaction(&conditions, operations)?;
+        let (answer, served) = if reads_only && operation_id.is_none() {
             let shown = Shown::new(&self.0, &session, level, max_staleness_ms).await?;
             self.0.may_read_txn(&known, &shown.view, &txn)?;
             let answer = shown.view.read_txn(&txn).map_err(unreadable)?;
             self.0.host.stats().answered(&answer);
-            (convert::succeeded(&conditions, answer)?, shown.served())
+            (answer, shown.served())
         } else {
-            let (answers, revision) =
-                self.commit(caller, &session, &conditions, operations).await?;
-            (answers, linearizable_at(revision))
+            let (answer, revision) =
+                self.apply(caller, &session, operation_id, Action::Txn(txn)).await?;
+            (answer, linearizable_at(revision))
         };
+        let answers = convert::succeeded(&conditions, answer)?;
         let version = served.position.clone();
         let results = answers.into_iter().map(|answer| result(answer, &version));
         let results = results.collect::<Result<_, _>>()?;
@@ -316,7 +321,16 @@ impl Data for DataService {
         &self,
         _request: Request<pb::DataNewOperationIdRequest>,
     ) -> Result<Response<pb::DataNewOperationIdResponse>, Status> {
-        Ok(Response::new(pb::DataNewOperationIdResponse { operation_id: None }))
+        Ok(Response::new(pb::DataNewOperationIdResponse { operation_id: once::new_id(&self.0)? }))
+    }
+
+    async fn history(
+        &self,
+        request: Request<pb::DataHistoryRequest>,
+    ) -> Result<Response<pb::DataHistoryResponse>, Status> {
+        leader_watch::check(&self.0, request.metadata())?;
+        let (known, session) = (Known::of(&request), CallSession::of(&request));
+        Ok(sized(&self.0, history::read(&self.0, &known, &session, request.into_inner()).await?))
     }
 
     type WatchStream = Answers<pb::DataWatchResponse>;

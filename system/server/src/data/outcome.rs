@@ -19,7 +19,7 @@ impl Expects {
     pub fn of(uri: &Uri) -> Option<Expects> {
         let (service, method) = uri.path().strip_prefix("/quorate.v1.")?.split_once('/')?;
         let reads: &[&str] = match service {
-            "Data" => &["Get", "Scan", "Watch", "NewOperationId"],
+            "Data" => &["Get", "Scan", "Watch", "History", "NewOperationId"],
             "Config" => &["Get", "List", "History", "Diff", "Watch"],
             "Discovery" => &["List", "Resolve", "Watch"],
             "Ids" => &["Next", "GetLayout"],

@@ -10,6 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::{Code, Request, Status};
 
+/// How long a member whose state is too old waits for the leader. Its client then has time for another member.
+const LEADER_PATIENCE: Duration = Duration::from_secs(2);
+
 /// A state to answer from.
 pub struct Shown {
     /// The state.
@@ -102,16 +105,20 @@ impl Shown {
 
     /// The state of this member, unless that state can be older than `most_ms`.
     async fn local(service: &Service, level: Level, most_ms: Option<u64>) -> Result<Shown, Status> {
+        if let Some(most) = most_ms {
+            service.host.keep_fresh(Duration::from_millis(most));
+        }
         let (view, staleness) = service.host.local_view();
         let staleness_ms = staleness.map(in_milliseconds);
         let is_exceeded = |most: &u64| staleness_ms.is_none_or(|staleness| staleness > *most);
         let Some(most) = most_ms.filter(is_exceeded) else {
             return Ok(Shown { view, level, staleness_ms });
         };
-        Shown::linearizable(service).await.map_err(|status| match status.code() {
-            Code::Unavailable => errors::too_stale(staleness_ms, most),
-            _ => status,
-        })
+        match tokio::time::timeout(LEADER_PATIENCE, Shown::linearizable(service)).await {
+            Ok(Err(status)) if status.code() != Code::Unavailable => Err(status),
+            Ok(Ok(shown)) => Ok(shown),
+            Ok(Err(_)) | Err(_) => Err(errors::too_stale(staleness_ms, most)),
+        }
     }
 
     async fn linearizable(service: &Service) -> Result<Shown, Status> {

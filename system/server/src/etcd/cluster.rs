@@ -107,11 +107,15 @@ impl ClusterService {
                 true => keyspace.founders.clone(),
                 false => Placement::holders(keyspace).collect(),
             };
-            let quorum = holders.len() / 2 + 1;
+            let lacks_quorum = |voters: &[u64]| {
+                voters.contains(&id) && voters.iter().filter(is_up).count() <= voters.len() / 2
+            };
+            let mut voters = holders.clone();
+            voters.retain(|holder| !keyspace.read_replicas.contains(holder));
+            // Until a move ends, a new read replica may still be a voter of the group.
+            let may_vote = keyspace.moves && !is_new && runs && lacks_quorum(&holders);
             // A keyspace that still moves to a lost member does not need it.
-            holders.contains(&id)
-                && holders.iter().filter(is_up).count() < quorum
-                && (runs || is_new || !keyspace.moves)
+            may_vote || lacks_quorum(&voters) && (runs || is_new || !keyspace.moves)
         };
         let view = self.0.view();
         let mut needing = view.keyspaces().all().filter(needs);

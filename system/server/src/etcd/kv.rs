@@ -11,7 +11,7 @@ use crate::member::learner;
 use crate::service::Service;
 use crate::{convert, errors, large};
 use bytes::{Bytes, BytesMut};
-use quorate_host::{GroupId, View};
+use quorate_host::View;
 use quorate_store::{Action, Answer, Range, RangeAnswer, Txn, validate};
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::etcdserverpb::kv_server::Kv;
@@ -26,9 +26,7 @@ pub struct KvService(pub Arc<Service>);
 
 impl KvService {
     async fn view_for(&self, serializable: bool) -> Result<Arc<View>, Status> {
-        // A member that joins a keyspace may not have its data yet.
-        let is_joining = self.0.host.group() != GroupId(0) && self.0.host.is_learner();
-        if serializable && !is_joining {
+        if serializable && !self.0.host.joins_or_leaves() {
             return Ok(self.0.view());
         }
         if learner::refuses(&self.0) {

@@ -26,7 +26,7 @@ use tonic::{Request, Response, Status};
 /// How long a creation waits until the keyspace can be used.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// How long a creation waits until a leaderless keyspace is spread over all members.
+/// How long a creation waits until a leaderless keyspace is spread over all members, or a strong one has its read replicas.
 const SPREAD_PATIENCE: Duration = Duration::from_secs(2);
 
 /// How long a description waits for the sizes of all replicas of an eventual keyspace.
@@ -107,6 +107,10 @@ impl KeyspaceService {
                 .iter()
                 .find(|member| member.id.0 == id)
                 .map_or_else(String::new, |m| m.name.clone()),
+            read_replica: match keyspace.id {
+                0 => !self.service.host.is_voter(NodeId(id)),
+                _ => keyspace.read_replicas.contains(&id),
+            },
             leads: leader.is_some_and(|leader| leader.0 == id),
             zone: placement.members().get(&id).map_or_else(String::new, |place| place.zone.clone()),
             why: match keyspace.id {
@@ -183,6 +187,7 @@ pub async fn create(
 ) -> Result<Keyspace, Status> {
     let placement = placement::current(service, Placement::default());
     let replicas = replicas(&placement, kind, settings.replicas)?;
+    check_read_replicas(&placement, kind, replicas as u32, settings.read_replicas)?;
     let settings = KeyspaceSettings { replicas: replicas as u32, ..settings };
     let members = placement.founders(&name, replicas, &placement::connected(service));
     let change = KeyspaceChange::Create { name, kind, settings, members };
@@ -200,6 +205,15 @@ pub async fn create(
         return Err(Status::unavailable(
             "quorate: the keyspace is created, but has no leader yet: too few of its members answer",
         ));
+    } else if created.settings.read_replicas > 0 {
+        // Only voters found a group. The leader of group 0 repeats a move that fails here.
+        let founded = service.view().keyspaces().get(created.id).cloned();
+        let join = founded.and_then(|it| placement.change(&it, &placement::connected(service)));
+        if let Some(join) = join
+            && replicate(service, caller, join).await.is_ok()
+        {
+            await_move(service, created.id, SPREAD_PATIENCE).await;
+        }
     }
     let view = service.view();
     Ok(view.keyspaces().get(created.id).cloned().unwrap_or(created))
@@ -240,6 +254,24 @@ fn replicas(placement: &Placement, kind: KeyspaceKind, wanted: u32) -> Result<us
             wanted.max(1),
         ))),
     }
+}
+
+/// Checks that a strong keyspace finds a member for each read replica. The catalogue refuses read replicas of other kinds.
+fn check_read_replicas(
+    placement: &Placement,
+    kind: KeyspaceKind,
+    replicas: u32,
+    read_replicas: u32,
+) -> Result<(), Status> {
+    let members = placement.members().values().filter(|place| place.takes_keyspaces()).count();
+    let needed = u64::from(replicas) + u64::from(read_replicas);
+    if read_replicas == 0 || kind.is_leaderless() || needed <= members as u64 {
+        return Ok(());
+    }
+    Err(Status::failed_precondition(format!(
+        "quorate: {replicas} replicas and {read_replicas} read replicas need {needed} members, and there are {members} that take keyspaces: add members, or ask for \
+         fewer replicas"
+    )))
 }
 
 /// Waits until a keyspace has reached its members. Returns false if that takes longer than `patience`.
@@ -321,6 +353,11 @@ impl Rpcs for KeyspaceService {
             replicas: replicas.map(|replicas| replicas as u32),
             ..(&asked).into()
         };
+        let voters = settings.replicas.unwrap_or(known.settings.replicas);
+        let read_replicas = settings.read_replicas.unwrap_or(known.settings.read_replicas);
+        if voters > known.settings.replicas || read_replicas > known.settings.read_replicas {
+            check_read_replicas(&self.placement(), known.kind, voters, read_replicas)?;
+        }
         // Older builds refuse limits for eventual keyspaces, so their catalogues would differ.
         let sets_limits =
             settings.max_bytes.or(settings.max_keys).or(settings.max_requests).is_some();
@@ -330,7 +367,7 @@ impl Rpcs for KeyspaceService {
         }
         let change = KeyspaceChange::Alter { id: known.id, settings };
         let mut keyspace = self.change(&request, change).await?;
-        if replicas.is_some() {
+        if replicas.is_some() || asked.read_replicas.is_some() {
             keyspace = self.resize(&request, keyspace).await;
         }
         Ok(self.response(self.info(&keyspace, &self.placement())))

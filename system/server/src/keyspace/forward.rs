@@ -59,7 +59,7 @@ impl Members {
         Members { tls, channels: Mutex::default() }
     }
 
-    /// Another member that keeps the keyspace. Members that are connected to this one come first.
+    /// Another member that keeps the keyspace and is no read replica. Members that are connected to this one come first.
     ///
     /// # Errors
     /// The call cannot be passed on. The error names the cause, and the addresses of the members that keep the keyspace.
@@ -69,7 +69,7 @@ impl Members {
         keyspace: &Keyspace,
         known: &Known,
     ) -> Result<Keeper, Status> {
-        self.one_of(service, &keyspace.name, &keyspace.members, known)
+        self.one_of(service, &keyspace.name, &keyspace.voters(), known)
     }
 
     /// Like [`Members::keeper`], for the keyspace with this name and among the members with these ids.

@@ -141,9 +141,8 @@ impl Keyspaces {
                 return Ok(Target::Eventual(Box::new(data), self.max_message_bytes));
             }
         } else if let Some(open) = self.open(service, keyspace) {
-            // A member that joins the keyspace may not have its data yet, and one that leaves does not get all writes.
             if !is_forwarded
-                && open.services.service.host.is_learner()
+                && open.services.service.host.joins_or_leaves()
                 && let Ok(keeper) = self.members.keeper(service, keyspace, &known)
             {
                 return Ok(Target::There(keeper));

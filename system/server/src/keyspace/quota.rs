@@ -45,6 +45,7 @@ impl Quota {
         if self.max_keys == 0 && self.max_leases == 0 && self.max_bytes == 0 {
             return Ok(());
         }
+        let action = if let Action::Once(once) = action { &once.action } else { action };
         let view = host.view();
         let cost = validate::cost(action);
         if cost > 0 && self.max_bytes > 0 {

@@ -5,7 +5,7 @@
 //! costs every call a lock and two look-ups.
 //!
 //! This concerns learners of the default keyspace, as in etcd. Two kinds of members do not vote and serve all calls through the leader: a member of a cluster
-//! that has enough voters, and a member that joins another keyspace.
+//! that has enough voters, and a member that joins another keyspace or is its read replica.
 
 use crate::errors;
 use crate::service::Service;

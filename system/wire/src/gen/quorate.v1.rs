@@ -102,10 +102,13 @@ pub struct Siblings {
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub values: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
-/// Names one write to a serial key. The same request with the same id, at any member, is applied once and gets its first answer.
+/// Names one write to a strong keyspace or to a serial key. The same request with the same id, at any member, is applied once and gets its first answer.
 ///
 /// An id is valid for 15 s, and until its client writes the key with a greater sequence. After that, a repeat changes nothing and fails with UNKNOWN.
 /// NewOperationId gives the first id. For the next write, keep the client and add the elapsed microseconds to the sequence.
+///
+/// A strong keyspace remembers one write for each client of each user. So any write of the client with a greater sequence ends the id, and another request with
+/// the same id fails with INVALID_ARGUMENT. The keyspace also remembers a condition that did not hold. Other refusals concern only the attempt that got them.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OperationId {
     /// A random number. A client has one write at a time.
@@ -121,7 +124,7 @@ pub struct DataNewOperationIdRequest {}
 /// An operation id of a new client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DataNewOperationIdResponse {
-    /// The id. Not set if writes must not be repeated: the keyspace is strong, or a member has a build that ignores ids.
+    /// The id. Not set if writes must not be repeated: a member has a build that does not know ids, or a member's clock was ahead.
     #[prost(message, optional, tag = "1")]
     pub operation_id: ::core::option::Option<OperationId>,
 }
@@ -174,7 +177,7 @@ pub struct DataGetRequest {
     /// The least level of the answer.
     #[prost(enumeration = "Level", tag = "2")]
     pub level: i32,
-    /// The greatest staleness of a local answer. If the member's state may be older, the member asks the leader first; the answer is then
+    /// The greatest staleness of a local or sequential answer. If the member's state may be older, the member asks the leader first; the answer is then
     /// linearizable, or the call fails with UNAVAILABLE. Not set for any staleness.
     #[prost(uint64, optional, tag = "3")]
     pub max_staleness_ms: ::core::option::Option<u64>,
@@ -222,7 +225,7 @@ pub struct DataPutRequest {
     /// The context of a read of this key. The write replaces exactly the values of that read. Without a context it replaces what the compared replicas have.
     #[prost(string, tag = "8")]
     pub context: ::prost::alloc::string::String,
-    /// Lets a write to a serial key be repeated.
+    /// Lets a write to a strong keyspace or to a serial key be repeated.
     #[prost(message, optional, tag = "9")]
     pub operation_id: ::core::option::Option<OperationId>,
     /// How many replicas are compared before the write. With a rule for conflicts, 0 means the smaller of R and W; otherwise it means 1.
@@ -520,6 +523,44 @@ pub struct DataTransactResponse {
     #[prost(message, repeated, tag = "2")]
     pub results: ::prost::alloc::vec::Vec<OperationResult>,
 }
+/// A key whose changes are to be read.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct DataHistoryRequest {
+    /// The key.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    /// The most changes of this page: 1,000 at most, which 0 stands for. A page also ends when its values exceed 1 MiB. Changes with the same version are in one page.
+    #[prost(uint32, tag = "2")]
+    pub limit: u32,
+    /// Only changes before this version. Empty to begin with the newest change.
+    #[prost(string, tag = "3")]
+    pub before: ::prost::alloc::string::String,
+    /// As in DataGetRequest.
+    #[prost(enumeration = "Level", tag = "4")]
+    pub level: i32,
+    /// As in DataGetRequest.
+    #[prost(uint64, optional, tag = "5")]
+    pub max_staleness_ms: ::core::option::Option<u64>,
+}
+/// A page of the changes of a key.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct DataHistoryResponse {
+    /// How the answer was served.
+    #[prost(message, optional, tag = "1")]
+    pub served: ::core::option::Option<Served>,
+    /// The changes, newest first.
+    #[prost(message, repeated, tag = "2")]
+    pub changes: ::prost::alloc::vec::Vec<Change>,
+    /// DataHistoryRequest.before for the next page. Empty if no older changes are kept.
+    #[prost(string, tag = "3")]
+    pub next: ::prost::alloc::string::String,
+    /// Changes of the key up to this position may have been compacted. Set on the last page, unless the keyspace was never compacted.
+    #[prost(string, tag = "4")]
+    pub compacted: ::prost::alloc::string::String,
+    /// True if changes of the key were certainly compacted: the oldest kept version has replaced another one.
+    #[prost(bool, tag = "5")]
+    pub cut: bool,
+}
 /// Keys to watch.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DataWatchRequest {
@@ -529,7 +570,7 @@ pub struct DataWatchRequest {
     /// Begins with the first change after this position, which an earlier answer had. Empty to begin with the next change.
     #[prost(string, tag = "2")]
     pub after: ::prost::alloc::string::String,
-    /// The level of the beginning. Unless it is local, the watch ends with UNAVAILABLE when its member has lost its leader.
+    /// The level of the beginning. Unless it is local or sequential, the watch ends with UNAVAILABLE when its member has lost its leader.
     #[prost(enumeration = "Level", tag = "3")]
     pub level: i32,
 }
@@ -921,7 +962,29 @@ pub mod data_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "Watch"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Returns an id under which a write to a serial key can be repeated. The call changes nothing.
+        /// Reads the earlier versions and the deletions of one key, newest first, as far as no compaction has removed them. Strong keyspaces only.
+        pub async fn history(
+            &mut self,
+            request: impl tonic::IntoRequest<super::DataHistoryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DataHistoryResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Data/History");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "History"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns an id under which a write to a strong keyspace or to a serial key can be repeated. The call changes nothing.
         pub async fn new_operation_id(
             &mut self,
             request: impl tonic::IntoRequest<super::DataNewOperationIdRequest>,
@@ -1027,7 +1090,15 @@ pub mod data_server {
             &self,
             request: tonic::Request<super::DataWatchRequest>,
         ) -> std::result::Result<tonic::Response<Self::WatchStream>, tonic::Status>;
-        /// Returns an id under which a write to a serial key can be repeated. The call changes nothing.
+        /// Reads the earlier versions and the deletions of one key, newest first, as far as no compaction has removed them. Strong keyspaces only.
+        async fn history(
+            &self,
+            request: tonic::Request<super::DataHistoryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::DataHistoryResponse>,
+            tonic::Status,
+        >;
+        /// Returns an id under which a write to a strong keyspace or to a serial key can be repeated. The call changes nothing.
         async fn new_operation_id(
             &self,
             request: tonic::Request<super::DataNewOperationIdRequest>,
@@ -1487,6 +1558,49 @@ pub mod data_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Data/History" => {
+                    #[allow(non_camel_case_types)]
+                    struct HistorySvc<T: Data>(pub Arc<T>);
+                    impl<T: Data> tonic::server::UnaryService<super::DataHistoryRequest>
+                    for HistorySvc<T> {
+                        type Response = super::DataHistoryResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::DataHistoryRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Data>::history(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HistorySvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -2103,6 +2217,10 @@ pub struct KeyspaceSettings {
     /// What becomes of concurrent puts to one key. Only an EVENTUAL keyspace has this setting, and it cannot be altered.
     #[prost(enumeration = "Conflicts", tag = "9")]
     pub conflicts: i32,
+    /// How many further members keep the keyspace without a vote. They answer local and sequential reads from their own state, and no write waits for them.
+    /// Only a STRONG keyspace has this setting.
+    #[prost(uint32, tag = "10")]
+    pub read_replicas: u32,
 }
 /// A keyspace to create.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2147,6 +2265,9 @@ pub struct KeyspaceAlterRequest {
     /// See KeyspaceSettings.
     #[prost(uint32, optional, tag = "9")]
     pub read: ::core::option::Option<u32>,
+    /// See KeyspaceSettings.
+    #[prost(uint32, optional, tag = "10")]
+    pub read_replicas: ::core::option::Option<u32>,
 }
 /// A keyspace to delete.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2206,6 +2327,9 @@ pub struct KeyspaceReplica {
     /// The partitions of an EVENTUAL keyspace whose keys the member has, from 0 to 255. A member of a STRONG keyspace has all keys.
     #[prost(uint32, repeated, tag = "6")]
     pub partitions: ::prost::alloc::vec::Vec<u32>,
+    /// True for a member that does not vote. The call MemberList of etcd's API has its addresses.
+    #[prost(bool, tag = "7")]
+    pub read_replica: bool,
 }
 /// A keyspace.
 #[derive(Clone, PartialEq, ::prost::Message)]

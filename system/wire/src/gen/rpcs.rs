@@ -115,6 +115,8 @@ pub enum Rpc {
     DataTransact,
     /// `/quorate.v1.Data/Watch`
     DataWatch,
+    /// `/quorate.v1.Data/History`
+    DataHistory,
     /// `/quorate.v1.Data/NewOperationId`
     DataNewOperationId,
     /// `/quorate.v1.Guard/Set`
@@ -213,7 +215,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 104] = [
+    pub const ALL: [Rpc; 105] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -271,6 +273,7 @@ impl Rpc {
         Rpc::DataBatch,
         Rpc::DataTransact,
         Rpc::DataWatch,
+        Rpc::DataHistory,
         Rpc::DataNewOperationId,
         Rpc::GuardSet,
         Rpc::GuardRemove,
@@ -380,6 +383,7 @@ impl Rpc {
             "/quorate.v1.Data/Batch" => Some(Rpc::DataBatch),
             "/quorate.v1.Data/Transact" => Some(Rpc::DataTransact),
             "/quorate.v1.Data/Watch" => Some(Rpc::DataWatch),
+            "/quorate.v1.Data/History" => Some(Rpc::DataHistory),
             "/quorate.v1.Data/NewOperationId" => Some(Rpc::DataNewOperationId),
             "/quorate.v1.Guard/Set" => Some(Rpc::GuardSet),
             "/quorate.v1.Guard/Remove" => Some(Rpc::GuardRemove),
@@ -491,6 +495,7 @@ impl Rpc {
             Rpc::DataBatch => "/quorate.v1.Data/Batch",
             Rpc::DataTransact => "/quorate.v1.Data/Transact",
             Rpc::DataWatch => "/quorate.v1.Data/Watch",
+            Rpc::DataHistory => "/quorate.v1.Data/History",
             Rpc::DataNewOperationId => "/quorate.v1.Data/NewOperationId",
             Rpc::GuardSet => "/quorate.v1.Guard/Set",
             Rpc::GuardRemove => "/quorate.v1.Guard/Remove",

@@ -188,6 +188,7 @@ impl Saved {
         let settings = self.info.settings.unwrap_or_default();
         let all = [
             ("replicas", u64::from(settings.replicas)),
+            ("readReplicas", u64::from(settings.read_replicas)),
             ("write", u64::from(settings.write)),
             ("read", u64::from(settings.read)),
             ("maxBytes", settings.max_bytes),

@@ -142,3 +142,46 @@ fn a_snapshot_leaves_out_what_it_is_told_to() {
         assert!(code != 0 && error.contains(reason), "{words:?}: {error}");
     }
 }
+
+#[test]
+fn the_history_of_a_key_and_the_age_of_an_answer_are_shown() {
+    let member = Member::start();
+    let run = |line: &str| member.run(&line.split(' ').collect::<Vec<_>>(), "");
+    let json = |line| serde_json::from_str::<serde_json::Value>(&member.prints(line, "")).unwrap();
+    for line in ["put a 1", "put ab x", "put a 2", "del a", "put a \u{1b}"] {
+        member.prints(line, "");
+    }
+    let all = "VERSION  CHANGE  VALUE\n6        put     \"\\x1b\"\n5        delete\n4        put     \"2\"\n2        put     \"1\"\n";
+    assert_eq!(member.prints("history a", ""), all);
+    assert!(run("history a --limit 2").2.contains("continue with --before 5"));
+    assert_eq!(json("history a --before 5 --limit 1 -w json")["changes"][0]["value"], "Mg==");
+    member.prints("compaction 4", "");
+    let (_, kept, note) = run("history a");
+    assert!(all.starts_with(&kept) && kept.lines().count() == 4, "{kept}");
+    assert_eq!(note, "Older versions were removed by the compaction at revision 4.");
+    assert_eq!(json("history a -w json")["cut"], true);
+
+    let (_, found, note) = run("get ab --max-staleness 1m");
+    assert!(found == "ab\nx\n" && note.starts_with("The answer is local and at most "), "{note}");
+    assert_eq!(
+        run("get absent --level linearizable"),
+        (0, String::new(), "The answer is linearizable and up to date.".to_owned())
+    );
+    let read = json("get a --prefix --level sequential -w json");
+    assert_eq!(
+        (&read["served"]["level"], &read["items"][1]["version"]),
+        (&"LEVEL_SEQUENTIAL".into(), &"3".into())
+    );
+    assert!(read["served"]["staleness_ms"].is_u64(), "{read}");
+
+    member.prints("keyspace create carts --kind eventual", "");
+    for (line, words) in [
+        ("history a --keyspace carts", "has no earlier versions"),
+        ("history a --before soon", "is no version"),
+        ("get a --level local --rev 4", "only the flags"),
+        ("keyspace alter carts --read-replicas 1", "only a strong keyspace"),
+    ] {
+        let (code, _, error) = run(line);
+        assert!(code != 0 && error.contains(words), "{line}: {error}");
+    }
+}

@@ -58,7 +58,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         | Rpc::MaintenanceAlarm
         | Rpc::MaintenanceStatus => Takes::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
-        Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Takes::Rights,
+        Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch | Rpc::DataHistory => Takes::Rights,
         Rpc::IdsNext | Rpc::IdsGetLayout => Takes::User,
         Rpc::IdsSetLayout | Rpc::RedisExecute => Takes::Rights,
         Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Takes::Rights,
@@ -370,6 +370,13 @@ async fn data(client: &Client, rpc: Rpc) -> Result<(), Status> {
         }
         Rpc::DataNewOperationId => data
             .new_operation_id(quorate_client::native::DataNewOperationIdRequest {})
+            .await
+            .map(drop),
+        Rpc::DataHistory => data
+            .history(quorate_client::native::DataHistoryRequest {
+                key: key(),
+                ..Default::default()
+            })
             .await
             .map(drop),
         Rpc::DataScan => {

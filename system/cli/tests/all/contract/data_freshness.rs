@@ -23,7 +23,7 @@ use crate::support::{Client, Cluster, Code, Kind, eventually, shared, shared_end
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A cluster of three whose members dial each other through relays, and the member that is cut off from the others.
-async fn with_relays() -> (Cluster, watch::Sender<Option<usize>>) {
+pub async fn with_relays() -> (Cluster, watch::Sender<Option<usize>>) {
     let ports = free_ports(6);
     let (cut, is_cut) = watch::channel(None);
     let mut routes = vec![Vec::new(); 3];

@@ -32,6 +32,8 @@ mod compaction;
 mod data;
 mod data_eventual;
 mod data_freshness;
+mod data_once;
+mod data_read_replicas;
 mod data_repeats;
 mod deployment;
 mod downgrade;

@@ -392,6 +392,13 @@ impl Data for EventualData {
         }))
     }
 
+    async fn history(
+        &self,
+        _request: Request<pb::DataHistoryRequest>,
+    ) -> Result<Response<pb::DataHistoryResponse>, Status> {
+        Err(lacks(&self.0.name, "earlier versions of keys", "use a strong keyspace"))
+    }
+
     type WatchStream = Answers<pb::DataWatchResponse>;
 
     async fn watch(

@@ -43,7 +43,7 @@ impl Strong {
     pub fn write_quorum(&self) -> usize {
         let host = &self.router.services.service.host;
         let voters = || host.members().iter().filter(|member| host.is_voter(member.id)).count();
-        self.keyspace.as_ref().map_or_else(voters, |keyspace| keyspace.members.len()) / 2 + 1
+        self.keyspace.as_ref().map_or_else(voters, |keyspace| keyspace.voters().len()) / 2 + 1
     }
 
     /// Runs a transaction for a user who has logged in.
@@ -76,7 +76,7 @@ impl Strong {
         let service = &self.router.services.service;
         let Some(keyspace) = &self.keyspace else { return run(service, user, request).await };
         let Some(open) = self.router.keyspaces.open(service, keyspace) else {
-            return self.forward(&keyspace.members, user, request).await;
+            return self.forward(&keyspace.voters(), user, request).await;
         };
         let service = &open.services.service;
         service.quota.usage.admit(keyspace)?;
