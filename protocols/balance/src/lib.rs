@@ -3,6 +3,8 @@
 //! A [`Balancer`] knows a list of backends. [`pick`](Balancer::pick) chooses one for a request, and
 //! [`finish`](Balancer::finish) tells it how the request ended. It sends nothing itself.
 //!
+//! Replicas that differ in how current their data is are not equal servers: [`adaptive`] chooses among them.
+//!
 //! # Which policy
 //!
 //! | policy | looks at | good for | source |
@@ -46,6 +48,7 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
+pub mod adaptive;
 mod backend;
 mod balancer;
 mod error;

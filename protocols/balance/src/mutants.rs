@@ -21,4 +21,14 @@ quorate_base::mutants! {
         "An answer to a request from before the ejection ends it.";
     BALANCE_689_FIRST_OF_EQUALS = 689, "apache/apisix#7088", "equals",
         "Of several idle backends the first one gets every request.";
+    ADAPTIVE_920_UNKNOWN_AGE_IS_FRESH = 920, "staleness bounds", "met",
+        "An answer without a bound for its age meets a preference that demands one.";
+    ADAPTIVE_921_CHANGES_NOT_DETECTED = 921, "monitoring in Pileus", "return",
+        "Answers from before a change still count, so a route that has become slow keeps its reads.";
+    ADAPTIVE_922_WAITED_TIME_IGNORED = 922, "second attempts", "second-route",
+        "A second attempt aims at a preference whose latency has passed.";
+    ADAPTIVE_923_NO_PROBES = 923, "monitoring in Pileus", "return",
+        "A route that was slow once is never measured again.";
+    ADAPTIVE_924_FAILURES_FORGOTTEN = 924, "partitions", "return",
+        "Only answers are measured, so a replica that has stopped answering keeps its reads.";
 }

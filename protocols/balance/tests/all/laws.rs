@@ -12,7 +12,7 @@ use std::time::Duration;
 pub type Law = fn(u64) -> Result<(), String>;
 
 /// Every law with its name.
-pub const LAWS: [(&str, Law); 12] = [
+pub const LAWS: [(&str, Law); 15] = [
     ("turns", turns),
     ("first-picks", first_picks),
     ("equals", equals),
@@ -25,6 +25,9 @@ pub const LAWS: [(&str, Law); 12] = [
     ("slow-backend", slow_backend),
     ("ejection", ejection),
     ("panic", panic),
+    ("met", crate::adaptive::met),
+    ("second-route", crate::adaptive::second_route),
+    ("return", crate::adaptive::leaves_and_returns),
 ];
 
 /// The number of seeds for each law.
