@@ -14,19 +14,27 @@ use bytes::Bytes;
 use http_body::{Body as _, Frame, SizeHint};
 use tonic::Status;
 use tonic::body::Body;
-use tonic::transport::Channel as Transport;
+use tonic::transport::Channel as Sockets;
 
 use crate::answer::Answer;
+use crate::transport::{InProcess, Responding};
 
 /// The channel to one endpoint.
 #[derive(Debug, Clone)]
 pub(crate) struct Channel {
-    pub(crate) transport: Transport,
+    pub(crate) carrier: Carrier,
     /// Maximum size of one request.
     pub(crate) max_request_bytes: usize,
 }
 
-type Sending = <Transport as tower::Service<http::Request<Body>>>::Future;
+/// What carries the requests of a channel.
+#[derive(Debug, Clone)]
+pub(crate) enum Carrier {
+    Sockets(Sockets),
+    InProcess(InProcess),
+}
+
+type Sending = <Sockets as tower::Service<http::Request<Body>>>::Future;
 
 impl tower::Service<http::Request<Body>> for Channel {
     type Response = http::Response<Answer>;
@@ -34,7 +42,10 @@ impl tower::Service<http::Request<Body>> for Channel {
     type Future = Calling;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.transport.poll_ready(context).map_err(Into::into)
+        match &mut self.carrier {
+            Carrier::Sockets(sockets) => sockets.poll_ready(context).map_err(Into::into),
+            Carrier::InProcess(_) => Poll::Ready(Ok(())),
+        }
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Calling {
@@ -44,7 +55,14 @@ impl tower::Service<http::Request<Body>> for Channel {
             Err(why) => Calling::Refused(Some(why)),
             Ok(request_bytes) => {
                 let request = http::Request::from_parts(head, Body::new(body));
-                Calling::Sent { sending: self.transport.call(request), request_bytes }
+                match &mut self.carrier {
+                    Carrier::Sockets(it) => {
+                        Calling::Sent { sending: it.call(request), request_bytes }
+                    }
+                    Carrier::InProcess(it) => {
+                        Calling::InProcess { sending: it.send(request), request_bytes }
+                    }
+                }
             }
         }
     }
@@ -54,6 +72,7 @@ impl tower::Service<http::Request<Body>> for Channel {
 pub(crate) enum Calling {
     Refused(Option<Unsendable>),
     Sent { sending: Sending, request_bytes: usize },
+    InProcess { sending: Responding<tower::BoxError>, request_bytes: usize },
 }
 
 impl Future for Calling {
@@ -63,6 +82,9 @@ impl Future for Calling {
         match self.get_mut() {
             Calling::Refused(why) => {
                 Poll::Ready(Err(why.take().expect("a future that has ended is not polled").into()))
+            }
+            Calling::InProcess { sending, request_bytes } => {
+                sending.as_mut().poll(context).map_ok(|it| Answer::wrap(it, *request_bytes))
             }
             Calling::Sent { sending, request_bytes } => {
                 let response = ready!(Pin::new(sending).poll(context))?;

@@ -6,7 +6,7 @@
 use std::io::{self, IoSlice};
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
@@ -47,6 +47,7 @@ pub(crate) struct Reach {
     /// Connections that were closed again.
     closed: AtomicU64,
     mistake: Mutex<Option<String>>,
+    was_refused: AtomicBool,
 }
 
 impl Reach {
@@ -63,6 +64,22 @@ impl Reach {
     /// worked since.
     pub(crate) fn mistake(&self) -> Option<String> {
         self.mistake.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Whether the endpoint has refused the last connection.
+    pub(crate) fn was_refused(&self) -> bool {
+        self.was_refused.load(Ordering::Relaxed)
+    }
+
+    /// Records whether an attempt to connect was refused.
+    pub(crate) fn note_refusal<T>(&self, attempt: &io::Result<T>) {
+        let kind = attempt.as_ref().err().map(io::Error::kind);
+        self.was_refused.store(kind == Some(io::ErrorKind::ConnectionRefused), Ordering::Relaxed);
+    }
+
+    /// Records that a connection is open.
+    pub(crate) fn note_opened(&self) {
+        self.opened.fetch_add(1, Ordering::SeqCst);
     }
 
     fn set_mistake(&self, mistake: Option<String>) {
@@ -187,7 +204,7 @@ impl Connector {
             }
             Place::Unix(path) => self.secure(UnixStream::connect(path).await?).await?,
         };
-        self.reach.opened.fetch_add(1, Ordering::SeqCst);
+        self.reach.note_opened();
         Ok(Connection { stream, reach: self.reach, speaks_http2: false })
     }
 
@@ -213,8 +230,12 @@ impl tower::Service<http::Uri> for Connector {
     }
 
     fn call(&mut self, _uri: http::Uri) -> Self::Future {
-        let connecting = self.clone().connect();
-        Box::pin(async move { Ok(TokioIo::new(connecting.await?)) })
+        let (connecting, reach) = (self.clone().connect(), self.reach.clone());
+        Box::pin(async move {
+            let connection = connecting.await;
+            reach.note_refusal(&connection);
+            Ok(TokioIo::new(connection?))
+        })
     }
 }
 

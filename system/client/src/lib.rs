@@ -11,6 +11,8 @@
 //!
 //! [`Data`] is Quorate's own API for keys: an answer says how old it can be, and a failed write whether it was applied.
 //!
+//! The module [`typed`] has values of your own types, with the consistency level in the type of each read.
+//!
 //! [`streams::Streams`] appends events, reads them and subscribes to them.
 //!
 //! All other methods take and return the messages of the API ([`quorate_wire::etcd`]). [`Watcher`] and [`KeepAlive`]
@@ -44,6 +46,8 @@ mod picker;
 mod session;
 pub mod streams;
 pub mod sync;
+mod transport;
+pub mod typed;
 mod watch;
 
 pub use data::{Data, WriteError};
@@ -57,6 +61,7 @@ pub use quorate_wire::etcd;
 pub use quorate_wire::native::v1 as native;
 pub use session::Session;
 pub use tonic::Code;
+pub use transport::{Responding, Transport};
 pub use watch::Watcher;
 
 use std::sync::{Arc, Mutex};
@@ -81,6 +86,9 @@ struct Shared {
     picker: picker::Picker,
     token: Mutex<Option<MetadataValue<Ascii>>>,
     idle_series: data::IdleSeries,
+    choosers: data::Choosers,
+    /// Carries the calls in place of sockets.
+    transport: Option<Arc<dyn Transport>>,
 }
 
 impl Client {
@@ -89,9 +97,21 @@ impl Client {
     /// # Errors
     /// [`Error::Settings`] if there is no endpoint, or an endpoint cannot be parsed.
     pub fn new(options: Options) -> Result<Self, Error> {
-        let picker = picker::Picker::new(&options)?;
-        let idle_series = data::IdleSeries::default();
-        let shared = Arc::new(Shared { options, picker, token: Mutex::new(None), idle_series });
+        Self::over(options, None)
+    }
+
+    /// Prepares a client whose calls go through a [`Transport`], for instance into a simulator. The endpoints are names that the transport knows.
+    ///
+    /// # Errors
+    /// [`Error::Settings`] if there is no endpoint.
+    pub fn with_transport(options: Options, transport: Arc<dyn Transport>) -> Result<Self, Error> {
+        Self::over(options, Some(transport))
+    }
+
+    fn over(options: Options, transport: Option<Arc<dyn Transport>>) -> Result<Self, Error> {
+        let picker = picker::Picker::new(&options, transport.as_ref())?;
+        let (token, idle_series, choosers) = Default::default();
+        let shared = Arc::new(Shared { options, picker, token, idle_series, choosers, transport });
         Ok(Self { shared, keyspace: None })
     }
 
@@ -113,7 +133,8 @@ impl Client {
     /// [`Error::Settings`] if the endpoint cannot be parsed.
     pub fn only(&self, endpoint: &str) -> Result<Self, Error> {
         let endpoints = vec![endpoint.to_owned()];
-        let client = Self::new(Options { endpoints, ..self.shared.options.clone() })?;
+        let options = Options { endpoints, ..self.shared.options.clone() };
+        let client = Self::over(options, self.shared.transport.clone())?;
         Ok(Self { keyspace: self.keyspace.clone(), ..client })
     }
 

@@ -8,16 +8,18 @@
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
 use quorate_wire::native::v1::GossipAvoidResponse;
+use tokio::time::Instant;
 use tonic::transport::Endpoint;
 
-use crate::channel::Channel;
+use crate::channel::{Carrier, Channel};
 use crate::connect::{Connector, Place, Reach};
 use crate::error::Error;
 use crate::options::{Options, Tls};
+use crate::transport::{InProcess, Transport};
 
 /// How long an endpoint is skipped after it could not be reached.
 const PASS_OVER: Duration = Duration::from_millis(500);
@@ -130,14 +132,24 @@ pub(crate) struct Picker {
 
 impl Picker {
     /// Prepares a channel per endpoint, without connecting.
-    pub(crate) fn new(options: &Options) -> Result<Self, Error> {
+    pub(crate) fn new(
+        options: &Options,
+        transport: Option<&Arc<dyn Transport>>,
+    ) -> Result<Self, Error> {
         if options.endpoints.is_empty() {
             return Err(Error::Settings("no endpoints given".to_owned()));
         }
         let mut slots = Vec::with_capacity(options.endpoints.len());
         for name in &options.endpoints {
             let reach = Arc::<Reach>::default();
-            let channel = channel(name, options, reach.clone())?;
+            let carrier = match transport.cloned() {
+                None => Carrier::Sockets(channel(name, options, reach.clone())?),
+                Some(transport) => {
+                    let (endpoint, reach) = (name.clone(), reach.clone());
+                    Carrier::InProcess(InProcess { transport, endpoint, reach })
+                }
+            };
+            let channel = Channel { carrier, max_request_bytes: options.max_request_bytes };
             slots.push(Slot {
                 name: name.clone(),
                 channel,
@@ -153,6 +165,11 @@ impl Picker {
     /// How many endpoints there are.
     pub(crate) fn count(&self) -> usize {
         self.slots.len()
+    }
+
+    /// Whether every endpoint has refused its last connection.
+    pub(crate) fn all_refuse(&self) -> bool {
+        self.slots.iter().all(|slot| slot.reach.was_refused())
     }
 
     /// The endpoint with this index.
@@ -197,7 +214,11 @@ impl Picker {
 }
 
 /// Prepares the channel to an endpoint, without connecting.
-fn channel(name: &str, options: &Options, reach: Arc<Reach>) -> Result<Channel, Error> {
+fn channel(
+    name: &str,
+    options: &Options,
+    reach: Arc<Reach>,
+) -> Result<tonic::transport::Channel, Error> {
     let bad =
         |error: &dyn std::fmt::Display| Error::Settings(format!("endpoint {name:?}: {error}"));
     let known = ["http", "https", "unix", "unixs"];
@@ -233,8 +254,7 @@ fn channel(name: &str, options: &Options, reach: Arc<Reach>) -> Result<Channel, 
         (None, false) => return Err(bad(&"a port is a number from 1 to 65535")),
     };
     let place = unix.unwrap_or_else(|| Place::Tcp(format!("{host}:{port}")));
-    let transport = endpoint.connect_with_connector_lazy(Connector { place, tls, reach });
-    Ok(Channel { transport, max_request_bytes: options.max_request_bytes })
+    Ok(endpoint.connect_with_connector_lazy(Connector { place, tls, reach }))
 }
 
 fn files(options: &Options) -> ClientFiles {
@@ -268,7 +288,7 @@ mod tests {
 
     fn picker(count: usize) -> Picker {
         let endpoints = (0..count).map(|index| format!("127.0.0.1:{}", index + 1)).collect();
-        Picker::new(&Options { endpoints, ..Options::default() }).expect("endpoints are fine")
+        Picker::new(&Options { endpoints, ..Options::default() }, None).expect("endpoints are fine")
     }
 
     #[tokio::test]

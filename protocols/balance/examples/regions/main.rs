@@ -9,7 +9,9 @@ mod model;
 fn main() {
     let seeds: Vec<u64> = (0..20).collect();
     println!("Mean utility of {} over {} seeds\n", model::PREFERENCES, seeds.len());
-    println!("| scenario | best of 12 fixed choices | its utility | adaptive | difference | requests a read |");
+    println!(
+        "| scenario | best of 12 fixed choices | its utility | adaptive | difference | requests a read |"
+    );
     println!("|---|---|---|---|---|---|");
     for scenario in model::SCENARIOS {
         let (route, fixed) = model::fixed(scenario, &seeds)[0];

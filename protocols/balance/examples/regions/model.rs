@@ -39,7 +39,11 @@ pub const SCENARIOS: [Scenario; 9] = [
     ("near a read replica", |_| ASIA),
     ("far from all", |_| Network { to_client: [120, 120, 90, 140], ..EUROPE }),
     ("the near replica lags", |_| Network { lag: [0, 0, 0, 3_000], ..ASIA }),
-    ("latency near the limit", |_| Network { to_client: [16, 17, 4, 200], to_leader: [0, 2, 20, 200], ..EUROPE }),
+    ("latency near the limit", |_| Network {
+        to_client: [16, 17, 4, 200],
+        to_leader: [0, 2, 20, 200],
+        ..EUROPE
+    }),
     ("two near replicas lag in turns", |second| {
         let lag = if second % 20 < 10 { [0, 0, 3_000, 0] } else { [0, 0, 0, 3_000] };
         Network { to_client: [80, 80, 2, 3], lag, ..EUROPE }
@@ -92,7 +96,8 @@ pub fn fixed(scenario: Scenario, seeds: &[u64]) -> Vec<(Route, f64)> {
     let preferences = preferences();
     let mean = |route| {
         let reads = seeds.iter().flat_map(|seed| (0..READS).map(move |read| (*seed, read)));
-        let answers = reads.filter_map(|(seed, read)| answer(scenario, seed, start_of(read), route));
+        let answers =
+            reads.filter_map(|(seed, read)| answer(scenario, seed, start_of(read), route));
         let sum: f64 = answers.map(|answer| preferences.utility(&answer)).sum();
         (route, sum / (READS as usize * seeds.len()) as f64)
     };

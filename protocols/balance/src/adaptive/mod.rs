@@ -168,7 +168,8 @@ impl Chooser {
         waited: Duration,
         tried: &[Route],
     ) -> Option<Plan> {
-        let waited = if mutant!(ADAPTIVE_922_WAITED_TIME_IGNORED) { Duration::ZERO } else { waited };
+        let waited =
+            if mutant!(ADAPTIVE_922_WAITED_TIME_IGNORED) { Duration::ZERO } else { waited };
         let left = self.routes(preferences).into_iter().filter(|route| !tried.contains(route));
         let ratings: Vec<_> = left.map(|route| self.rate(route, preferences, waited)).collect();
         let best = ratings.iter().min_by(|one, other| {
@@ -187,7 +188,8 @@ impl Chooser {
     fn rate(&self, route: Route, preferences: &Preferences, waited: Duration) -> Rating {
         let answers = self.histories.get(&route).map(|history| &history.answers);
         let Some(answers) = answers.filter(|answers| !answers.is_empty()) else {
-            let utility = aim(preferences, route, waited).map_or(0.0, |aim| aim.utility * UNMEASURED);
+            let utility =
+                aim(preferences, route, waited).map_or(0.0, |aim| aim.utility * UNMEASURED);
             return Rating { route, utility: utility as f32, lately: None, latency: None };
         };
         let utility_of = |answer: &Option<Answer>| {
@@ -208,7 +210,8 @@ impl Chooser {
         let is_due = |rating: &&Rating| {
             let is_promising = rating.lately.is_none_or(|it| it > 1.1 * f64::from(best.utility));
             let pause = if is_promising { PROBE_PROMISING_AFTER } else { PROBE_AFTER };
-            asked(rating).is_some_and(|at| now.since(at) >= pause) && !mutant!(ADAPTIVE_923_NO_PROBES)
+            asked(rating).is_some_and(|at| now.since(at) >= pause)
+                && !mutant!(ADAPTIVE_923_NO_PROBES)
         };
         let oldest = ratings.iter().filter(is_due).min_by_key(|rating| asked(rating));
         let new = ratings.iter().filter(|rating| asked(rating).is_none());

@@ -29,7 +29,8 @@ pub fn met(seed: u64) -> Result<(), String> {
             (_, ..=5, Some(1_000)) => Some(2),
             _ => None,
         };
-        let consistency = [Consistency::Linearizable, Consistency::Sequential, Consistency::Any][level];
+        let consistency =
+            [Consistency::Linearizable, Consistency::Sequential, Consistency::Any][level];
         let answer = Answer { latency: millis(latency), consistency, staleness: age.map(millis) };
         if preferences.met(&answer) != expected {
             return Err(format!("{answer:?} must meet {expected:?}"));
@@ -71,7 +72,10 @@ pub fn leaves_and_returns(seed: u64) -> Result<(), String> {
             _ => continue,
         };
         if plan.route != (Route { replica: expected, consistency: Consistency::Any }) {
-            return Err(format!("step {step} asks {:?}, and replica 0 is down in {down:?}", plan.route));
+            return Err(format!(
+                "step {step} asks {:?}, and replica 0 is down in {down:?}",
+                plan.route
+            ));
         }
     }
     Ok(())
@@ -113,7 +117,21 @@ fn a_wrong_text_is_refused_with_the_part_that_is_wrong() {
 
 #[test]
 fn random_text_is_refused_or_survives_printing() {
-    let parts = ["any", "linearizable", "1s-old", ",any", "<", "<0us", "4294967295m", "-old", "=", "=1e-9", "7", "é", " "];
+    let parts = [
+        "any",
+        "linearizable",
+        "1s-old",
+        ",any",
+        "<",
+        "<0us",
+        "4294967295m",
+        "-old",
+        "=",
+        "=1e-9",
+        "7",
+        "é",
+        " ",
+    ];
     let (mut dice, mut accepted) = (Dice::new(1), 0);
     for _ in 0..20_000 {
         let text: String = (0..dice.below(6)).map(|_| parts[dice.below(13) as usize]).collect();

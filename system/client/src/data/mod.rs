@@ -27,6 +27,7 @@
 //!
 //! Such a keyspace has no versions, transactions and watches. The calls for these fail at once.
 
+mod adaptive;
 mod error;
 mod repeat;
 mod session;
@@ -34,7 +35,10 @@ mod siblings;
 mod streams;
 mod updates;
 
+pub use adaptive::Adaptive;
+pub(crate) use adaptive::Choosers;
 pub use error::WriteError;
+pub use quorate_balance::adaptive::{Consistency, Preference, PreferenceError, Preferences};
 pub use quorate_causal::{Guarantees, SessionError, SessionToken};
 pub(crate) use repeat::IdleSeries;
 pub use session::Session;
@@ -58,7 +62,7 @@ use crate::{Client, Error, encoded};
 /// The keys of a keyspace; cheap to clone. See [`Client::data`].
 #[derive(Debug, Clone)]
 pub struct Data {
-    client: Client,
+    pub(crate) client: Client,
     level: pb::Level,
     max_staleness_ms: Option<u64>,
     timeout: Option<Duration>,

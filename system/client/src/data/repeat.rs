@@ -45,7 +45,7 @@ impl Series {
     }
 }
 
-type Keyspace = Option<MetadataValue<Ascii>>;
+pub(super) type Keyspace = Option<MetadataValue<Ascii>>;
 
 /// The series of each keyspace that no write uses at the moment.
 #[derive(Debug, Default)]
@@ -75,7 +75,7 @@ impl Data {
         if level != i32::from(pb::Level::Linearizable) || id_of(&mut request).is_some() {
             return self.write(Kind::Write, rpc, request.encode_to_vec()).await;
         }
-        let deadline = Instant::now() + self.timeout.unwrap_or(WITHOUT_TIMEOUT);
+        let deadline = Instant::now() + self.timeout_or_default();
         let (idle, keyspace) = (&self.client.shared.idle_series, &self.client.keyspace);
         let mut series = match idle.take(keyspace) {
             Some(series) => series,
@@ -93,6 +93,32 @@ impl Data {
             idle.give_back(keyspace, series);
         }
         result
+    }
+
+    /// As `write_once`, but repeats the write under `id` if the caller has one.
+    pub(crate) async fn write_as<Q: Message, R: Message + Default>(
+        &self,
+        id: Option<pb::OperationId>,
+        call: (Rpc, i32),
+        mut request: Q,
+        id_of: fn(&mut Q) -> &mut Option<pb::OperationId>,
+    ) -> Result<R, WriteError> {
+        if id.is_none() {
+            return self.write_once(call, request, id_of).await;
+        }
+        *id_of(&mut request) = id;
+        let deadline = Instant::now() + self.timeout_or_default();
+        self.repeat(call.0, request.encode_to_vec(), deadline).await
+    }
+
+    /// The id of a series that no other write uses; `None` if the keyspace takes no ids.
+    pub(crate) async fn new_operation_id(&self) -> Result<Option<pb::OperationId>, Error> {
+        Ok(self.new_series(Instant::now() + self.timeout_or_default()).await?.first)
+    }
+
+    /// How long a call is repeated.
+    pub(crate) fn timeout_or_default(&self) -> Duration {
+        self.timeout.unwrap_or(WITHOUT_TIMEOUT)
     }
 
     async fn new_series(&self, deadline: Instant) -> Result<Series, Error> {
@@ -134,7 +160,7 @@ impl Data {
             };
             doubt = match &error {
                 WriteError::Unknown(Error::Timeout { .. }) => {
-                    Some(Error::Timeout { after: self.timeout.unwrap_or(WITHOUT_TIMEOUT) })
+                    Some(Error::Timeout { after: self.timeout_or_default() })
                 }
                 WriteError::Unknown(reason) => Some(reason.clone()),
                 WriteError::NotApplied(_) => doubt,

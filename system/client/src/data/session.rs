@@ -79,6 +79,11 @@ impl Session {
         self.token.lock().expect("nothing panics with the lock held")
     }
 
+    /// A copy that does not share the token.
+    pub(super) fn detached(&self) -> Self {
+        Self { token: Arc::new(Mutex::new(self.token())), ..*self }
+    }
+
     /// The session for one call. The waits at all endpoints together take at most four fifths of the timeout.
     pub(super) fn for_call(&self, timeout: Option<Duration>, endpoints: usize) -> Self {
         let share = timeout.map_or(self.wait, |timeout| timeout / 5 * 4 / endpoints as u32);

@@ -1,4 +1,4 @@
-//! Sessions against scripted members: which tokens travel, and how a call ends when members lack a write.
+//! Sessions and the typed client against scripted members: which tokens travel, and how a call ends when members lack a write or report a lower level.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
@@ -8,7 +8,8 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use quorate_causal::Dependencies;
 use quorate_client::data::{Guarantees, Session, SessionToken};
 use quorate_client::native as pb;
-use quorate_client::{Client, Data, Error, WriteError};
+use quorate_client::typed::{Eventual, Fault, Strong, WriteFault};
+use quorate_client::{Client, Data, Error, Options, WriteError};
 use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA, failure};
 use tonic::Status;
 
@@ -38,6 +39,16 @@ async fn answer(
     request: http::request::Parts,
     received: Received,
 ) -> http::Response<tonic::body::Body> {
+    let ok = |headers, data| {
+        let trailers = Some(status(tonic::Code::Ok, ""));
+        let reply = Reply { headers, data, trailers, ..Reply::default() };
+        reply.response().expect("no reset").map(tonic::body::Body::new)
+    };
+    if request.uri.path() == "/quorate.v1.Keyspace/Describe" {
+        let kind = pb::KeyspaceKind::Strong.into();
+        let keyspace = Some(pb::KeyspaceInfo { kind, ..Default::default() });
+        return ok(grpc(), framed(0, &pb::KeyspaceResponse { header: None, keyspace }));
+    }
     if !request.uri.path().starts_with("/quorate.v1.Data/") {
         return Status::unimplemented("only Data").into_http();
     }
@@ -45,17 +56,14 @@ async fn answer(
     received.lock().unwrap().push(request.headers);
     match member {
         Member::Current => {
-            let headers = [grpc(), vec![(SESSION_METADATA, next.to_string())]].concat();
-            let (data, trailers) = (framed(0, &()), Some(status(tonic::Code::Ok, "")));
-            let reply = Reply { headers, data, trailers, ..Reply::default() };
-            reply.response().expect("no reset").map(tonic::body::Body::new)
+            ok([grpc(), vec![(SESSION_METADATA, next.to_string())]].concat(), framed(0, &()))
         }
         Member::Lacks(missing) => failure::of_missing_write(&missing).into_http(),
         Member::Silent => std::future::pending().await,
     }
 }
 
-async fn serve(members: &[Member], session: &Session) -> (Data, Received) {
+async fn start(members: &[Member]) -> (Client, Received) {
     let (mut endpoints, all) = (Vec::new(), Received::default());
     for member in members {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("bind");
@@ -72,8 +80,12 @@ async fn serve(members: &[Member], session: &Session) -> (Data, Received) {
             }
         });
     }
-    let data = Client::with_endpoints(endpoints).expect("settings").data();
-    (data.within(Duration::from_secs(30)).in_session(session), all)
+    (Client::with_endpoints(endpoints).expect("settings"), all)
+}
+
+async fn serve(members: &[Member], session: &Session) -> (Data, Received) {
+    let (client, received) = start(members).await;
+    (client.data().within(Duration::from_secs(30)).in_session(session), received)
 }
 
 fn missing(actor: u64) -> pb::MissingWrite {
@@ -132,4 +144,27 @@ async fn a_refusal_says_nothing_about_the_next_attempt() {
         assert!(matches!(error, WriteError::Unknown(Error::Timeout { .. })), "{error}");
         assert_eq!(second[SESSION_WAIT_METADATA], "400");
     }
+}
+
+#[tokio::test]
+async fn the_typed_client_refuses_an_answer_below_the_level_of_its_type() {
+    let (client, _) = start(&[Member::Current]).await;
+    let n = client.open::<Strong>("default").await.expect("open").replicated::<u32>("n");
+    let read = n.get().await;
+    assert!(matches!(read, Err(Fault::WeakerLevel { needed: "linearizable", .. })), "{read:?}");
+    let written = n.set(&1).await;
+    assert!(matches!(written, Err(WriteFault::Applied(Fault::WeakerLevel { .. }))), "{written:?}");
+    assert!(n.get_at::<Eventual>().await.is_ok());
+}
+
+#[tokio::test]
+async fn a_port_without_a_member_is_a_refusal() {
+    // The socket keeps the port for this test, and does not listen.
+    let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
+    socket.bind(([127, 0, 0, 1], 0).into()).expect("bind");
+    let endpoints = vec![socket.local_addr().expect("address").to_string()];
+    let request_timeout = Some(Duration::from_secs(1));
+    let client = Client::new(Options { endpoints, request_timeout, ..Options::default() });
+    let opened = client.expect("settings").open::<Strong>("default").await;
+    assert!(matches!(opened, Err(Fault::Refused(_))), "{opened:?}");
 }
