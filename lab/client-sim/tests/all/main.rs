@@ -1,0 +1,6 @@
+//! The typed client and adaptive reads in the simulation, and the simulation itself.
+
+#[path = "../../examples/lost_update.rs"]
+mod lost_update;
+mod seeds;
+mod stories;
