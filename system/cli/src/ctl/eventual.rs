@@ -342,7 +342,8 @@ pub fn served(served: &Served) -> String {
     object.value("replicas", served.replicas).value("all_replicas", served.all_replicas).end()
 }
 
-fn item_json(item: &Item) -> String {
+/// A key with its value, as JSON.
+pub fn item_json(item: &Item) -> String {
     let field = |Field { name, value }: &Field| {
         Object::new().some_bytes("name", name).some_bytes("value", value).end()
     };

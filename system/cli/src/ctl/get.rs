@@ -9,6 +9,7 @@ use quorate_client::etcd::etcdserverpb::RangeRequest;
 use quorate_client::etcd::etcdserverpb::range_request::{SortOrder, SortTarget};
 use quorate_client::{FROM_KEY, prefix_end};
 
+use super::accept::{self, Accept};
 use super::answers;
 use super::eventual::{self, Compare, Sort, unless_eventual};
 use super::failure::{BAD_FEATURE, Failure};
@@ -22,6 +23,7 @@ use super::output::Format;
   quorate get foo                      the key foo and its value
   quorate get --prefix config/ -w json every key under config/, as JSON
   quorate get a m --limit 10           the first ten keys from a up to, not including, m
+  quorate get foo --accept 'linearizable<20ms,any'   the best answer that some endpoint gives in time
   quorate get foo --rev 5              foo as it was at revision 5
   quorate get --prefix '' --keys-only  all keys
   quorate get foo --max-staleness 200ms       from the asked member's own state, if that is at most 200 ms old
@@ -81,12 +83,15 @@ pub struct Arguments {
     compare: Compare,
     #[command(flatten)]
     sort: Sort,
+    #[command(flatten)]
+    accept: Accept,
 }
 
 pub async fn run(mut arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let freshness = std::mem::take(&mut arguments.freshness);
     let (print_value_only, count_only) = (arguments.print_value_only, arguments.count_only);
     let (in_pieces, Compare { read }, sort) = (arguments.stream, arguments.compare, arguments.sort);
+    let preferences = arguments.accept.accept.take();
     let request = arguments.request()?;
     let mut output = global.output()?;
     if count_only && output.format != Format::Fields {
@@ -104,6 +109,10 @@ pub async fn run(mut arguments: Arguments, global: &Global) -> Result<(), Failur
             ));
         }
         level::get(&mut output, &client, request, freshness).await?;
+        return output.flush();
+    }
+    if let Some(preferences) = preferences {
+        accept::get(&mut output, &client, request, &preferences).await?;
         return output.flush();
     }
     let answer = match in_pieces {
@@ -138,6 +147,9 @@ impl Arguments {
             let message =
                 "`--keys-only` and `--count-only` cannot be set at the same time, choose one";
             return Err(Failure::arguments(message));
+        }
+        if self.accept.accept.is_some() {
+            return Err(Failure::arguments("--accept does not work in a transaction"));
         }
         let (sort_order, sort_target) = self.sort()?;
         self.check_revisions()?;

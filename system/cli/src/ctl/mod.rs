@@ -9,6 +9,7 @@
 //! short commands respect `--command-timeout` even where etcdctl waits forever; transaction conditions that make
 //! etcdctl panic are errors; and without `--endpoints`, the commands use the cluster described in `quorate-data`.
 
+mod accept;
 mod access;
 mod alarm;
 mod answers;

@@ -62,6 +62,7 @@ mod tls_peers;
 mod traces;
 mod txn;
 mod txn_checks;
+mod typed_client;
 mod watch;
 mod watch_events;
 mod watch_progress;
