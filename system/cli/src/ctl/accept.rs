@@ -1,20 +1,20 @@
 //! `get --accept`: an adaptive read, which chooses the endpoint and the level from measured latencies.
 
 use clap::Args;
-use quorate_client::Client;
 use quorate_client::data::Preferences;
 use quorate_client::etcd::etcdserverpb::RangeRequest;
+use quorate_client::{Client, Error};
 
 use super::eventual;
-use super::failure::Failure;
+use super::failure::{ERROR, Failure};
 use super::json::Object;
 use super::output::{Format, Output};
 
 /// The flag of an adaptive read.
 #[derive(Debug, Args)]
 pub struct Accept {
-    /// The answers to accept, best first, such as 'linearizable<20ms,1s-old<5ms,any'. Each is linearizable, sequential, AGE-old or any, and may have <LATENCY
-    /// and =UTILITY. Measures all endpoints first, and says which answer it got
+    /// The answers to accept, best first, such as 'linearizable<20ms,1s-old<5ms,any'. Each is linearizable, sequential, AGE-old or any, and may have `<LATENCY`
+    /// and `=UTILITY`. Measures all endpoints first, and says which answer it got
     #[arg(long, value_name = "LIST", conflicts_with_all = ["consistency", "read", "serial", "stream", "level", "max_staleness"])]
     pub accept: Option<Preferences>,
 }
@@ -37,7 +37,14 @@ pub async fn get(
     }
     let data = client.data();
     data.measure(&key, preferences).await;
-    let read = data.get_adaptive(&key, preferences).await?;
+    let read = match data.get_adaptive(&key, preferences).await {
+        Err(Error::Timeout { after }) => {
+            let next = "allow more latency, or end the list with \"any\"";
+            let message = format!("no endpoint gave an accepted answer within {after:?}: {next}");
+            return Err(Failure::new(ERROR, message));
+        }
+        read => read?,
+    };
     let (met, micros) = (preferences.entries()[read.met].to_string(), read.latency.as_micros());
     match output.format {
         Format::Simple => eprintln!("{} met {met} in {:.1?}", read.endpoint, read.latency),

@@ -23,7 +23,7 @@ use super::output::Format;
   quorate get foo                      the key foo and its value
   quorate get --prefix config/ -w json every key under config/, as JSON
   quorate get a m --limit 10           the first ten keys from a up to, not including, m
-  quorate get foo --accept 'linearizable<20ms,any'   the best answer that some endpoint gives in time
+  quorate get foo --accept 'linearizable<20ms,any'   the best answer that comes in time
   quorate get foo --rev 5              foo as it was at revision 5
   quorate get --prefix '' --keys-only  all keys
   quorate get foo --max-staleness 200ms       from the asked member's own state, if that is at most 200 ms old
