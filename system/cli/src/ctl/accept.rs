@@ -35,7 +35,7 @@ pub async fn get(
             "--accept reads the newest value of one key: leave ranges, revisions, orders and counts out",
         ));
     }
-    let data = client.data();
+    let data = super::session::data(client);
     data.measure(&key, preferences).await;
     let read = match data.get_adaptive(&key, preferences).await {
         Err(Error::Timeout { after }) => {

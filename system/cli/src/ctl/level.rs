@@ -82,7 +82,7 @@ pub async fn get(
             "with --level and --max-staleness, only the flags --prefix, --from-key, --limit, --keys-only and --print-value-only work",
         ));
     }
-    let mut scan = client.data().scan_request(DataScanRequest {
+    let mut scan = super::session::data(client).scan_request(DataScanRequest {
         keys: Some(keys),
         limit: u64::try_from(limit).unwrap_or_default(),
         keys_only,
