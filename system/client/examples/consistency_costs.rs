@@ -9,6 +9,7 @@
 //! A line that the cluster refuses is left out.
 
 use quorate_client::data::Session;
+use quorate_client::native::KeyspaceKind;
 use quorate_client::native::{KeyspaceCreateRequest, KeyspaceDeleteRequest, Level};
 use quorate_client::{Client, Data};
 use std::collections::BTreeMap;
@@ -24,8 +25,11 @@ const ROUNDS: usize = 21;
 const CALLS: usize = 100;
 const VALUE: [u8; 100] = [b'v'; 100];
 /// The keyspaces of the run, with the numbers of their kinds.
-const KEYSPACES: [(&str, i32); 3] =
-    [("costs-strong", 1), ("costs-eventual", 2), ("costs-causal", 3)];
+const KEYSPACES: [(&str, i32); 3] = [
+    ("costs-strong", KeyspaceKind::Strong as i32),
+    ("costs-eventual", KeyspaceKind::Eventual as i32),
+    ("costs-causal", KeyspaceKind::Causal as i32),
+];
 
 const EVENTUAL_READ: &str = "eventual: read, R = 1";
 const CAUSAL_READ: &str = "causal: read with a token";

@@ -192,6 +192,13 @@ fn put_history_id(out: &mut BytesMut, id: u64) {
     put_u64(out, id);
 }
 
+fn put_downgrade(out: &mut BytesMut, change: Option<&Downgrade>) {
+    let Some(Downgrade { level, version }) = change else { return out.put_u8(18) };
+    out.put_u8(19);
+    put_u64(out, u64::from(*level));
+    put_bytes(out, version);
+}
+
 fn put_alarm(out: &mut BytesMut, raise: bool, member: u64, kind: AlarmKind) {
     out.put_slice(&[8, u8::from(raise)]);
     put_u64(out, member);

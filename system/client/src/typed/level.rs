@@ -161,7 +161,7 @@ impl Kind for Serial {
 
 impl Kind for Causal {
     type Level = Causal;
-    const NUMBER: i32 = 3;
+    const NUMBER: i32 = pb::KeyspaceKind::Causal as i32;
     const REQUEST: pb::Level = pb::Level::Unspecified;
 }
 

@@ -48,20 +48,21 @@ fn node(world: &World, id: NodeId, keyspace: usize) -> Option<&Node<MemEngine>> 
 fn disturb(world: &mut World) {
     let (id, has_faults) =
         (NodeId(1 + world.dice.below(world.plan.nodes)), !world.plan.schedule.is_empty());
-    let may_be_lost = has_faults && world.plan.seed % 4 == 3 && !world.is_up(id);
+    let may_be_lost = has_faults
+        && world.plan.seed % 4 == 3
+        && world.load.sessions.cut.is_none()
+        && !world.is_up(id);
     match world.dice.below(150) {
         at @ 0..8 => world.load.operators[at as usize % 2].reshape(&mut world.dice),
         8..16 if has_faults => {
             world.load.lags[id.0 as usize - 1] =
                 world.now + Duration::from_millis(world.dice.below(4_000));
         }
-        16..56 if may_be_lost && world.load.sessions.cut.is_none() => {
-            if world.load.operators.iter().all(|operator| operator.may_remove(id)) {
-                world.load.operators.iter_mut().for_each(|operator| assert!(operator.remove(id)));
-                world.load.sessions.lose_member();
-                world.count("lost members");
-                world.retire(id);
-            }
+        16..56 if may_be_lost && world.load.operators.iter().all(|it| it.may_remove(id)) => {
+            world.load.operators.iter_mut().for_each(|operator| assert!(operator.remove(id)));
+            world.load.sessions.lose_member();
+            world.count("lost members");
+            world.retire(id);
         }
         _ => {}
     }

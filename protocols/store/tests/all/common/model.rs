@@ -122,8 +122,7 @@ impl Model {
                 };
                 Ok(Answer::Alarm { alarms: known.then_some(alarm).into_iter().collect() })
             }
-            Action::Once(_) => unreachable!("operation ids have tests of their own"),
-            Action::Member(_) => unreachable!("members have tests of their own"),
+            Action::Once(_) | Action::Member(_) => unreachable!("these have tests of their own"),
             Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)

@@ -6,6 +6,7 @@ use std::time::Duration;
 use quorate_client::Client;
 use quorate_client::data::{Session, SessionToken};
 use quorate_client::native::{Keys, Level};
+use quorate_client::typed::Causal;
 use serde_json::Value;
 
 use super::backup::{Cluster, places, restore};
@@ -120,35 +121,7 @@ async fn a_session_hops_between_members_and_clients_during_a_partition() {
     far.ask("SESSION GUARANTEES monotonic-writes");
     assert_eq!(far.ask("GET q"), "null");
 
-    // The Rust client finds a member that has the writes.
-    let session = Session::from_token(token.parse().unwrap()).wait(Duration::from_millis(500));
-    let data = |members: &[usize], keyspace| {
-        let client =
-            Client::with_endpoints(members.iter().map(|member| feed.url(*member).to_owned()));
-        client.unwrap().keyspace(keyspace).unwrap().data()
-    };
-    let error = data(&[3], "feed").in_session(&session).get("a").await.unwrap_err();
-    assert_eq!(error.missing_write().unwrap().keyspace, "feed", "{error}");
-    let answer = data(&[3, 2], "feed").in_session(&session).get("a").await.unwrap();
-    assert_eq!(
-        (answer.served.level(), &answer.value.unwrap().value[..]),
-        (Level::Causal, &b"because"[..])
-    );
-
-    // Whoever reads a write in another keyspace takes over what its writer had seen.
-    data(&[2], "likes").in_session(&session).put("a", "+1").await.unwrap();
-    let reader = Session::new().wait(Duration::ZERO);
-    let found = data(&[2], "likes").in_session(&reader).scan(Keys::default()).rest().await.unwrap();
-    assert_eq!(found.len(), 2);
-    assert!(
-        data(&[3], "feed")
-            .in_session(&reader)
-            .get("q")
-            .await
-            .unwrap_err()
-            .missing_write()
-            .is_some()
-    );
+    continues_in_rust(&feed, &token).await;
 
     feed.run("node heal").ok();
     feed.run("keyspace sync feed").ok();
@@ -172,6 +145,45 @@ async fn a_session_hops_between_members_and_clients_during_a_partition() {
 
     refuses_bad_input(&feed).await;
     rebuilds_a_lost_replica(&feed);
+}
+
+async fn continues_in_rust(feed: &Feed<'_>, token: &str) {
+    // The Rust client finds a member that has the writes.
+    let session = Session::from_token(token.parse().unwrap()).wait(Duration::from_millis(500));
+    let data = |members: &[usize], keyspace| {
+        let client =
+            Client::with_endpoints(members.iter().map(|member| feed.url(*member).to_owned()));
+        client.unwrap().keyspace(keyspace).unwrap().data()
+    };
+    let error = data(&[3], "feed").in_session(&session).get("a").await.unwrap_err();
+    assert_eq!(error.missing_write().unwrap().keyspace, "feed", "{error}");
+    let answer = data(&[3, 2], "feed").in_session(&session).get("a").await.unwrap();
+    assert_eq!(
+        (answer.served.level(), &answer.value.unwrap().value[..]),
+        (Level::Causal, &b"because"[..])
+    );
+
+    let typed = Client::with_endpoints([feed.url(1).to_owned()]).unwrap();
+    let typed = typed.open::<Causal>("feed").await.unwrap().in_session(&session);
+    assert_eq!(
+        typed.replicated::<u32>("visits").get().await.unwrap().endorse().into_value(),
+        Some(1)
+    );
+
+    // Whoever reads a write in another keyspace takes over what its writer had seen.
+    data(&[2], "likes").in_session(&session).put("a", "+1").await.unwrap();
+    let reader = Session::new().wait(Duration::ZERO);
+    let found = data(&[2], "likes").in_session(&reader).scan(Keys::default()).rest().await.unwrap();
+    assert_eq!(found.len(), 2);
+    assert!(
+        data(&[3], "feed")
+            .in_session(&reader)
+            .get("q")
+            .await
+            .unwrap_err()
+            .missing_write()
+            .is_some()
+    );
 }
 
 async fn refuses_bad_input(feed: &Feed<'_>) {

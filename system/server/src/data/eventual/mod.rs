@@ -396,7 +396,7 @@ impl Data for EventualData {
         &self,
         _request: Request<pb::DataHistoryRequest>,
     ) -> Result<Response<pb::DataHistoryResponse>, Status> {
-        Err(lacks(&self.0.name, "earlier versions of keys", "use a strong keyspace"))
+        Err(self.0.lacks("earlier versions of keys", "use a strong keyspace"))
     }
 
     type WatchStream = Answers<pb::DataWatchResponse>;
