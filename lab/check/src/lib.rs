@@ -16,6 +16,7 @@
 //! - [`linear`]: linearizability of single objects.
 //! - [`sequential`]: sequential consistency.
 //! - [`causal`]: causal consistency and the session guarantees.
+//! - [`claimed`]: histories in which each answer names its own consistency level.
 //! - [`txn`]: isolation of transactions on lists and on registers.
 //! - [`watch`]: the events that watchers received, compared with the log.
 //! - [`converge`], [`counter`], [`sets`], [`bank`], [`unique_ids`], [`kafka`]: states of replicas, bounds of counters,
@@ -34,6 +35,7 @@
 mod access;
 pub mod bank;
 pub mod causal;
+pub mod claimed;
 pub mod converge;
 pub mod counter;
 mod graph;

@@ -84,6 +84,11 @@ impl Meter {
         Meter { started: Instant::now(), time: options.time, memory: options.memory }
     }
 
+    /// The time until the limit; `None` for no limit.
+    pub(crate) fn time_left(&self) -> Option<Duration> {
+        self.time.map(|limit| limit.saturating_sub(self.started.elapsed()))
+    }
+
     /// Counts steps of work that needs little memory, and checks the time limit now and then.
     ///
     /// # Errors

@@ -4,6 +4,7 @@
 
 use crate::bank;
 use crate::causal;
+use crate::claimed;
 use crate::converge;
 use crate::counter;
 use crate::history::History;
@@ -236,6 +237,14 @@ pub const MODELS: &[Model] = &[
         about: "the same for replicated counters: only final reads must have heard of everything",
         operations: COUNTER,
         check: counter::counter_eventual,
+    },
+    Model {
+        name: claimed::NAME,
+        about: "each answer keeps the level that it claims: linearizable, sequential, causal, quorum or local",
+        operations: "write {value session} -> {level replicas all_replicas}\n\
+            read {session} -> {value level staleness_ms replicas all_replicas}\n\
+            (the key of an event is [keyspace key])",
+        check: claimed::claimed,
     },
 ];
 

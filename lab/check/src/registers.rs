@@ -8,6 +8,7 @@
 use std::collections::HashMap;
 
 use crate::access::{FastHasher, MicroKind, NONE, Txns};
+use crate::graph::{Graph, Step};
 use crate::history::Outcome;
 use crate::limits::Meter;
 use crate::verdict::Reason;
@@ -68,6 +69,11 @@ pub(crate) struct Registers<'a> {
     /// The transactions that took part: those that committed, and those of unknown outcome that a committed one read
     /// from.
     pub present: Vec<bool>,
+    /// The session of each transaction; empty if each process is a session.
+    pub sessions: Vec<i64>,
+    /// Further order: edges from later to earlier transactions, with a [`Link`](crate::causal::search::Link) as label. The
+    /// earlier ones must be present. A graph without nodes if there is no such order.
+    pub earlier: Graph,
     read_starts: Vec<u32>,
     write_starts: Vec<u32>,
 }
@@ -96,6 +102,8 @@ impl<'a> Registers<'a> {
             writes: Vec::with_capacity(txns.micro_count() / 2),
             wrong_reads: Vec::new(),
             present,
+            sessions: Vec::new(),
+            earlier: Graph::default(),
             read_starts: Vec::with_capacity(count + 1),
             write_starts: Vec::with_capacity(count + 1),
         };
@@ -226,6 +234,17 @@ impl<'a> Registers<'a> {
             }
         }
         Ok(())
+    }
+
+    /// The session of a transaction.
+    pub(crate) fn session_of(&self, txn: u32) -> i64 {
+        let txn = txn as usize;
+        self.sessions.get(txn).copied().unwrap_or(self.txns.txns[txn].process)
+    }
+
+    /// The edges of [`Registers::earlier`] that begin at a transaction.
+    pub(crate) fn earlier_than(&self, txn: u32) -> &[Step] {
+        if self.earlier.nodes() == 0 { &[] } else { self.earlier.from(txn) }
     }
 
     /// The reads of a transaction from others.

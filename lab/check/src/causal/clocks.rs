@@ -63,8 +63,7 @@ impl Layout {
             if !registers.present[node as usize] {
                 continue;
             }
-            let process = txns.txns[node as usize].process;
-            let session = sessions.entry(process).or_default();
+            let session = sessions.entry(registers.session_of(node)).or_default();
             let writes = order != Order::Causal && !registers.writes_of(node).is_empty();
             layout.place(node, session, writes, order);
         }
@@ -270,7 +269,8 @@ pub(crate) fn sources<'a>(
         .iter()
         .filter(|read| read.write != INITIAL)
         .map(|read| registers.writes[read.write as usize].txn);
-    across.into_iter().chain(writers).chain(extra.into(node))
+    let earlier = registers.earlier_than(node).iter().map(|(_, earlier)| *earlier);
+    across.into_iter().chain(writers).chain(earlier).chain(extra.into(node))
 }
 
 /// Sorts the nodes topologically; `None` if there is a cycle. Each chain is followed until a node has to wait for a

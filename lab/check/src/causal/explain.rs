@@ -141,8 +141,15 @@ impl<'a> Explanation<'a> {
         let registers = self.registers;
         match link {
             Link::Session => {
-                let process = registers.txns.txns[from as usize].process;
-                format!("T{from} came before T{to} in process {process}")
+                let [process, other] =
+                    [from, to].map(|txn| registers.txns.txns[txn as usize].process);
+                match process == other {
+                    true => format!("T{from} came before T{to} in process {process}"),
+                    false => format!("T{from} came before T{to} in one session"),
+                }
+            }
+            Link::RealTime => {
+                format!("T{from} completed before T{to} was invoked, and both are linearizable")
             }
             Link::ReadFrom => {
                 let read = registers.reads_of(to).iter().find(|read| {

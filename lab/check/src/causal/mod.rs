@@ -32,7 +32,7 @@ use sessions::Guarantee;
 
 /// The property to check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Promise {
+pub(crate) enum Promise {
     Weak,
     Convergence,
     Memory,
@@ -133,7 +133,9 @@ fn check(history: &History, options: &Options, promise: Promise) -> Result<Repor
         Promise::Session(_) => read.flattened(),
         Promise::Weak | Promise::Convergence | Promise::Memory => read,
     };
-    let verdict = decide(history, &txns, promise, &meter).unwrap_or_else(Verdict::Unknown);
+    let verdict = Registers::resolve(&txns, &meter)
+        .and_then(|registers| decide_resolved(history, &registers, promise, &meter))
+        .unwrap_or_else(Verdict::Unknown);
     let mut report = Report::new(txns.or_unknown(verdict));
     report.figures.push(("transactions", txns.len() as u64));
     report.figures.push(("reads and writes", txns.micro_count() as u64));
@@ -141,27 +143,27 @@ fn check(history: &History, options: &Options, promise: Promise) -> Result<Repor
     Ok(report)
 }
 
-fn decide(
+/// Decides a history whose reads are matched with their writes.
+pub(crate) fn decide_resolved(
     history: &History,
-    txns: &Txns,
+    registers: &Registers,
     promise: Promise,
     meter: &Meter,
 ) -> Result<Verdict, Reason> {
-    let registers = Registers::resolve(txns, meter)?;
     let name = promise.name();
     if let Some(wrong) = registers.wrong_reads.first() {
-        return Ok(Verdict::No(explain::wrong_read(name, history, &registers, wrong)));
+        return Ok(Verdict::No(explain::wrong_read(name, history, registers, wrong)));
     }
     if let Promise::Session(guarantee) = promise {
-        let found = sessions::decide(&registers, guarantee, meter)?;
+        let found = sessions::decide(registers, guarantee, meter)?;
         return Ok(found.map_or(Verdict::Yes, |(pattern, case)| {
-            Verdict::No(explain::pattern(name, history, &registers, case.as_ref(), &pattern))
+            Verdict::No(explain::pattern(name, history, registers, case.as_ref(), &pattern))
         }));
     }
-    let case = match Case::new(&registers, Order::Causal, meter)? {
+    let case = match Case::new(registers, Order::Causal, meter)? {
         Ok(case) => case,
         Err(pattern) => {
-            return Ok(Verdict::No(explain::pattern(name, history, &registers, None, &pattern)));
+            return Ok(Verdict::No(explain::pattern(name, history, registers, None, &pattern)));
         }
     };
     let found = match promise {
@@ -171,6 +173,6 @@ fn decide(
         Promise::Session(_) => unreachable!("decided above"),
     };
     Ok(found.map_or(Verdict::Yes, |pattern| {
-        Verdict::No(explain::pattern(name, history, &registers, Some(&case), &pattern))
+        Verdict::No(explain::pattern(name, history, registers, Some(&case), &pattern))
     }))
 }

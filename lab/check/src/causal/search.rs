@@ -33,10 +33,12 @@ pub(crate) enum Link {
     ReadFrom,
     /// A reader had the first node in its past and read the second node's write.
     Conflict,
+    /// Both are linearizable, and the first completed before the second was invoked.
+    RealTime,
 }
 
 impl Link {
-    const ALL: [Link; 3] = [Link::Session, Link::ReadFrom, Link::Conflict];
+    const ALL: [Link; 4] = [Link::Session, Link::ReadFrom, Link::Conflict, Link::RealTime];
 
     fn of(label: u32) -> Link {
         Link::ALL[label as usize]
@@ -191,7 +193,8 @@ pub(crate) fn order_edges(registers: &Registers, layout: &Layout, extra: &Extra)
         for source in sources(registers, layout, &none, node) {
             let across = layout.across[node as usize] == source;
             let link = if across { Link::Session } else { Link::ReadFrom };
-            edges.push((source, node, link as u32));
+            let given = registers.earlier_than(node).iter().find(|(_, earlier)| *earlier == source);
+            edges.push((source, node, given.map_or(link as u32, |(label, _)| *label)));
         }
     }
     edges.extend(extra.edges().map(|(from, to)| (from, to, Link::Conflict as u32)));

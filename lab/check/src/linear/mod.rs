@@ -10,7 +10,7 @@
 pub mod appends;
 mod checker;
 pub mod counter;
-mod describe;
+pub(crate) mod describe;
 pub mod etcd;
 pub mod interner;
 pub mod key_value;

@@ -48,25 +48,35 @@ fn decide(history: &History, txns: &Txns, meter: &Meter) -> Result<Verdict, Reas
         let verdict = searched(history, txns, None, usize::MAX, meter)?;
         return Ok(verdict.expect("it does not give up"));
     };
+    decide_resolved(history, &registers, meter)
+}
+
+/// Decides a history whose reads are matched with their writes.
+pub(crate) fn decide_resolved(
+    history: &History,
+    registers: &Registers,
+    meter: &Meter,
+) -> Result<Verdict, Reason> {
+    let txns = registers.txns;
     if let Some(wrong) = registers.wrong_reads.first() {
-        return Ok(Verdict::No(explain::wrong_read(PROMISE, history, &registers, wrong)));
+        return Ok(Verdict::No(explain::wrong_read(PROMISE, history, registers, wrong)));
     }
     // Most systems do better than they promise, and the order of invocations is nearly valid. So try that first.
     if txns.len() > LARGE {
-        let layout = Layout::new(&registers, Order::Causal);
-        let simple = order_edges(&registers, &layout, &Extra::default());
-        let known = Some((&registers, simple));
+        let layout = Layout::new(registers, Order::Causal);
+        let simple = order_edges(registers, &layout, &Extra::default());
+        let known = Some((registers, simple));
         if let Some(Verdict::Yes) = searched(history, txns, known, QUICK_DEAD_ENDS, meter)? {
             return Ok(Verdict::Yes);
         }
     }
-    match saturate::saturate(&registers, meter)? {
+    match saturate::saturate(registers, meter)? {
         Ok(edges) => {
-            let known = Some((&registers, edges));
+            let known = Some((registers, edges));
             Ok(searched(history, txns, known, usize::MAX, meter)?.expect("it does not give up"))
         }
         Err(cycle) => {
-            let mut explanation = Explanation::new(history, &registers);
+            let mut explanation = Explanation::new(history, registers);
             explanation.steps(&cycle);
             let summary = "operations would have to precede each other in a circle";
             Ok(Verdict::No(explanation.refusal(PROMISE, "cycle", summary)))

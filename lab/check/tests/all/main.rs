@@ -4,6 +4,7 @@ use quorate_check::verdict::Verdict;
 
 mod causal;
 mod checked;
+mod claimed;
 mod counter;
 mod known;
 mod linear;

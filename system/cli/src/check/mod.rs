@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use quorate_check::claimed::{self, Row};
 use quorate_check::history::Value;
 use quorate_check::limits::{Gauge, Options};
 use quorate_check::model::{MODELS, Model, find};
@@ -76,13 +77,18 @@ Formats:
   log    Jepsen's text logs, lines with jepsen.util, and its history.txt
   awdit, plume, dbcop
          the sessions of those judges; they know no real time
-The order of the events is the order of real time.";
+The order of the events is the order of real time.
+
+For --model claimed, each answer names its level:
+  {\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"key\":[\"feed\",\"q\"],\"value\":{\"value\":7,\"session\":\"ann\"}}
+  {\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":{\"level\":\"causal\"}}";
 
 const EXAMPLES: &str = "\
 Examples:
   quorate check --model register history.edn
   quorate check --model key-value --html refused.html history.jsonl
   quorate check --model etcd --time-limit 10m -w json store/*/history.edn
+  quorate check --model claimed quorate-chaos/history.jsonl
   quorate check --list-models
 
 Exit codes: 0 the promise is kept, 1 it is broken, 2 not decided,
@@ -140,6 +146,8 @@ pub struct Judged {
     file: String,
     model: &'static str,
     result: Result<Report, String>,
+    /// The verdicts by keyspace and level, which only the model `claimed` has.
+    rows: Vec<Row>,
     took: Duration,
 }
 
@@ -203,6 +211,7 @@ pub fn main(arguments: &CheckArguments) -> ExitCode {
 fn judge(arguments: &CheckArguments, model: &'static Model, file: &Path) -> Judged {
     let name = file.display().to_string();
     let started = Instant::now();
+    let mut rows = Vec::new();
     let result = (|| {
         let bytes = bytes(file).map_err(|error| format!("{name}: {error}"))?;
         let history = read::read_bytes(&bytes, arguments.format);
@@ -227,9 +236,16 @@ fn judge(arguments: &CheckArguments, model: &'static Model, file: &Path) -> Judg
             }),
         };
         let _bar = progress::Bar::new(&name, gauge);
-        (model.check)(&history, &options).map_err(|error| format!("{name}:{error}"))
+        let report = match model.name {
+            claimed::NAME => claimed::rows(&history, &options).map(|found| {
+                rows = found;
+                claimed::report(&rows)
+            }),
+            _ => (model.check)(&history, &options),
+        };
+        report.map_err(|error| format!("{name}:{error}"))
     })();
-    Judged { file: name, model: model.name, result, took: started.elapsed() }
+    Judged { file: name, model: model.name, result, rows, took: started.elapsed() }
 }
 
 fn bytes(file: &Path) -> std::io::Result<Vec<u8>> {

@@ -1,6 +1,7 @@
 //! Prints the results of `quorate check`: a line per file with the evidence below it, or a JSON object per file.
 
 use clap::ValueEnum;
+use quorate_check::claimed::Row;
 use quorate_check::verdict::Verdict;
 use serde_json::{Map, Value, json};
 
@@ -17,7 +18,7 @@ pub fn print(output: Output, judged: &Judged) {
     match output {
         Output::Json => println!("{}", object(judged)),
         Output::Simple => match lines(judged) {
-            Ok(lines) => print!("{lines}"),
+            Ok(lines) => print!("{lines}{}", table(&judged.rows)),
             Err(message) => eprintln!("quorate check: {message}"),
         },
     }
@@ -61,7 +62,18 @@ fn object(judged: &Judged) -> Value {
             return Value::Object(object);
         }
     };
-    match &report.verdict {
+    add_verdict(&mut object, &report.verdict);
+    if !judged.rows.is_empty() {
+        object.insert("claims".to_owned(), judged.rows.iter().map(claim).collect());
+    }
+    let figures: Map<String, Value> =
+        report.figures.iter().map(|(label, figure)| ((*label).to_owned(), json!(figure))).collect();
+    object.insert("figures".to_owned(), Value::Object(figures));
+    Value::Object(object)
+}
+
+fn add_verdict(object: &mut Map<String, Value>, verdict: &Verdict) {
+    match verdict {
         Verdict::Yes => drop(object.insert("verdict".to_owned(), json!("yes"))),
         Verdict::Unknown(reason) => {
             object.insert("verdict".to_owned(), json!("unknown"));
@@ -75,8 +87,33 @@ fn object(judged: &Judged) -> Value {
             object.insert("events".to_owned(), json!(refusal.events));
         }
     }
-    let figures: Map<String, Value> =
-        report.figures.iter().map(|(label, figure)| ((*label).to_owned(), json!(figure))).collect();
-    object.insert("figures".to_owned(), Value::Object(figures));
+}
+
+fn claim(row: &Row) -> Value {
+    let mut object = Map::new();
+    object.insert("keyspace".to_owned(), json!(row.keyspace));
+    object.insert("level".to_owned(), json!(row.level.name()));
+    object.insert("reads".to_owned(), json!(row.reads));
+    object.insert("writes".to_owned(), json!(row.writes));
+    add_verdict(&mut object, &row.verdict);
     Value::Object(object)
+}
+
+/// The verdicts by keyspace and level; empty if there are none.
+fn table(rows: &[Row]) -> String {
+    if rows.is_empty() {
+        return String::new();
+    }
+    let cells = |row: &Row| {
+        let verdict = match &row.verdict {
+            Verdict::Yes => "yes".to_owned(),
+            Verdict::No(refusal) => format!("NO, {} is broken", refusal.property),
+            Verdict::Unknown(_) if row.is_unchecked() => "no reads to check".to_owned(),
+            Verdict::Unknown(reason) => format!("unknown, {reason}"),
+        };
+        let (keyspace, level) = (row.keyspace.escape_debug(), row.level.name().to_owned());
+        vec![keyspace.to_string(), level, row.reads.to_string(), row.writes.to_string(), verdict]
+    };
+    let heading = ["KEYSPACE", "LEVEL", "READS", "WRITES", "VERDICT"];
+    format!("\n{}", crate::columns::table(&heading, rows.iter().map(cells)))
 }

@@ -165,3 +165,41 @@ fn models_and_examples_are_shown() {
     assert!(text(&help.stdout).contains("Examples:"), "{help:?}");
     assert!(text(&help.stdout).contains("Exit codes: 0 the promise is kept"), "{help:?}");
 }
+
+#[test]
+fn claims_get_a_verdict_for_each_keyspace_and_level() {
+    let history = |level: &str| {
+        let key =
+            |line: String| line.replace("\"value\":{", "\"key\":[\"shop\",\"k\"],\"value\":{");
+        [
+            line(0, "invoke", "write", r#"{"value":1}"#),
+            line(0, "ok", "write", r#"{"level":"linearizable"}"#),
+            line(1, "invoke", "read", "{}"),
+            line(1, "ok", "read", &format!(r#"{{"level":"{level}"}}"#)),
+        ]
+        .map(key)
+        .concat()
+    };
+    let yes = check(&["--model", "claimed", "-"], &history("sequential"));
+    assert_eq!(yes.status.code(), Some(0), "{yes:?}");
+    let table = "
+KEYSPACE  LEVEL         READS  WRITES  VERDICT
+shop      linearizable  0      1       no reads to check
+shop      sequential    1      0       yes
+";
+    assert!(text(&yes.stdout).ends_with(table), "{yes:?}");
+
+    let no = check(&["--model", "claimed", "-w", "json", "-"], &history("linearizable"));
+    assert_eq!(no.status.code(), Some(1), "{no:?}");
+    let told: serde_json::Value = serde_json::from_slice(&no.stdout).unwrap();
+    let claim = &told["claims"][0];
+    assert_eq!(
+        [&claim["keyspace"], &claim["level"], &claim["verdict"]],
+        ["shop", "linearizable", "no"]
+    );
+    assert!(claim["evidence"].to_string().contains("process 1, lines 3 to 4"), "{told}");
+
+    let bad = check(&["--model", "claimed", "-"], &history("fast"));
+    assert_eq!(bad.status.code(), Some(3), "{bad:?}");
+    assert!(text(&bad.stderr).contains("-:4:1: the level is"), "{bad:?}");
+}
