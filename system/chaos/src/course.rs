@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use quorate_base::Dice;
+use quorate_check::history::History;
 use quorate_local::directory::MemberEntry;
+use tokio::task::JoinSet;
 
 use crate::changer::Changer;
 use crate::crew::{Crew, Place};
@@ -14,7 +16,7 @@ use crate::nemesis::{Nemesis, Struck};
 use crate::report::{Report, strikes};
 use crate::verdict::Judged;
 use crate::watcher::{Lives, Told};
-use crate::{Cluster, News, Options, Subject};
+use crate::{Cluster, Kind, News, Options, Subject};
 
 /// The pause between two reports of progress.
 const PROGRESS: Duration = Duration::from_millis(500);
@@ -98,6 +100,33 @@ impl Course {
         Ok(Raged { raged, members: judged, present })
     }
 
+    /// Injects faults while `workers` use keyspaces without a leader and `operator` moves them. Returns whether the cluster
+    /// went on, and what the workers recorded.
+    ///
+    /// # Errors
+    /// None of the faults can strike this cluster, or the history cannot be written.
+    pub async fn rage_at_replicas(
+        &mut self,
+        options: &Options,
+        subject: &Subject,
+        mut workers: JoinSet<()>,
+        operator: impl Future<Output = ()> + Send + 'static,
+        tell: &dyn Fn(News),
+    ) -> Result<(Judged, History, Vec<Sample>), String> {
+        let lives = Arc::new(Lives::new(subject.members().len()));
+        let operator = JoinSet::from_iter([operator]);
+        let Raged { raged, .. } = self.rage(options, subject, &lives, None, tell).await?;
+        drop(operator);
+        while workers.join_next().await.is_some() {}
+        tell(News::Progress("the replicas exchange what they missed".to_owned()));
+        let mut complaints: Vec<String> = raged.err().into_iter().collect();
+        complaints.extend(subject.ended());
+        let served =
+            Judged::of("served", complaints, format!("{} faults survived", self.struck.len()));
+        let (history, samples) = self.journal.finish_all().map_err(|error| error.to_string())?;
+        Ok((served, history, samples))
+    }
+
     /// Writes the page, and returns the results.
     pub fn report(
         self,
@@ -110,7 +139,7 @@ impl Course {
         let places = subject.members().len();
         let members = subject.members().iter().filter(|member| !member.spare).count();
         let (clients, out) = (options.clients, options.out.clone());
-        let has_watches = !options.is_eventual;
+        let has_watches = options.kind == Kind::Strong;
         let report = Report {
             seed,
             members,
@@ -144,7 +173,7 @@ fn disturbers<'a>(
 ) -> Result<(Nemesis<'a>, Changer<'a>), String> {
     let alone = crew.at(Place::Voter).len() == 1;
     let fixed = options.keep_members
-        || options.is_eventual
+        || options.kind != Kind::Strong
         || alone
         || matches!(options.cluster, Cluster::Running(_));
     let (changes, faults): (Vec<Fault>, Vec<Fault>) =

@@ -15,6 +15,8 @@
 #![deny(missing_docs)]
 
 mod aftermath;
+pub mod cap;
+mod causal;
 mod changer;
 mod client;
 mod course;
@@ -48,8 +50,8 @@ const PLACES: u16 = 5;
 pub struct Options {
     /// The cluster to break.
     pub cluster: Cluster,
-    /// Whether the clients use eventual keyspaces, through the members' Redis ports. This needs a new cluster.
-    pub is_eventual: bool,
+    /// The keyspaces that the clients use.
+    pub kind: Kind,
     /// How long faults go on.
     pub lasting: Duration,
     /// Chooses the order of faults and of operations; `None` for the clock.
@@ -64,6 +66,17 @@ pub struct Options {
     pub rate: u32,
     /// The directory for the page and the histories.
     pub out: PathBuf,
+}
+
+/// The keyspaces of a test. All kinds but the first need a new cluster, whose membership stays as it is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    /// The default keyspace, through etcd's API.
+    Strong,
+    /// Two eventual keyspaces, through the members' Redis ports.
+    Eventual,
+    /// Two causal keyspaces and a strong one, in sessions that hop between the members.
+    Causal,
 }
 
 /// The cluster to break.
@@ -101,16 +114,13 @@ pub enum News<'a> {
 /// # Errors
 /// One sentence: the test cannot begin, or its results cannot be written.
 pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
-    let out = &options.out;
-    std::fs::create_dir_all(out).map_err(|error| format!("{}: {error}", out.display()))?;
-    let mut builder = tokio::runtime::Builder::new_multi_thread();
-    let runtime = builder.worker_threads(2).enable_all().build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
+    let runtime = prepare(options)?;
     let subject = Subject::open(options)?;
     let report = runtime.block_on(async {
-        match options.is_eventual {
-            true => eventual::storm(options, &subject, tell).await,
-            false => storm::storm(options, &subject, tell).await,
+        match options.kind {
+            Kind::Strong => storm::storm(options, &subject, tell).await,
+            Kind::Eventual => eventual::storm(options, &subject, tell).await,
+            Kind::Causal => causal::storm(options, &subject, tell).await,
         }
     });
     let report = match report {
@@ -127,6 +137,36 @@ pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
     Ok(code)
 }
 
+/// Runs the experiment of [`cap`] in a new cluster of three members. Of the options, only the cluster and the directory
+/// matter. Blocks. The calling program must be `quorate`.
+///
+/// # Errors
+/// One sentence: the cluster cannot be started, or it does not serve.
+pub fn explain_cap(options: &Options, tell: &dyn Fn(News)) -> Result<Vec<cap::Row>, String> {
+    if !matches!(options.cluster, Cluster::New { nodes: 3, .. }) {
+        return Err("the experiment needs a new cluster of three members".to_owned());
+    }
+    let is_new = !options.out.exists();
+    let runtime = prepare(options)?;
+    let subject = Subject::open(options)?;
+    let rows = runtime.block_on(cap::measure(&subject, tell));
+    let is_fine = rows.as_ref().is_ok_and(|rows| rows.iter().all(cap::Row::agrees));
+    let closed = subject.close(options, u8::from(!is_fine));
+    if is_new {
+        // The directory stays if the members' data is still in it.
+        let _ = std::fs::remove_dir(&options.out);
+    }
+    rows.and_then(|rows| closed.map(|()| rows))
+}
+
+/// Creates the directory for the results, and the runtime of the clients.
+fn prepare(options: &Options) -> Result<tokio::runtime::Runtime, String> {
+    let out = &options.out;
+    std::fs::create_dir_all(out).map_err(|error| format!("{}: {error}", out.display()))?;
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(2).enable_all().build().map_err(|error| error.to_string())
+}
+
 /// The cluster under test.
 enum Subject {
     Own { within: Within, directory: PathBuf },
@@ -136,8 +176,8 @@ enum Subject {
 impl Subject {
     fn open(options: &Options) -> Result<Subject, String> {
         match &options.cluster {
-            Cluster::Running(_) if options.is_eventual => {
-                Err("eventual keyspaces are tested in a new cluster".to_owned())
+            Cluster::Running(_) if options.kind != Kind::Strong => {
+                Err("eventual and causal keyspaces are tested in a new cluster".to_owned())
             }
             Cluster::Running(directory) => {
                 let (cluster, directory) = (control::running(directory)?, directory.clone());
@@ -145,8 +185,8 @@ impl Subject {
             }
             Cluster::New { nodes, data_dir, flags } => {
                 let directory = data_dir.clone().unwrap_or_else(|| options.out.join("data"));
-                let (is_eventual, mut flags) = (options.is_eventual, flags.clone());
-                let is_fixed = *nodes == 1 || is_eventual;
+                let (is_eventual, mut flags) = (options.kind == Kind::Eventual, flags.clone());
+                let is_fixed = *nodes == 1 || options.kind != Kind::Strong;
                 let spares = if is_fixed { 0 } else { PLACES.saturating_sub(*nodes) };
                 flags.extend(is_eventual.then(eventual::flag));
                 let within = Within::start(&directory, *nodes, spares, is_eventual, &flags)?;

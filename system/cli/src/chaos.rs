@@ -7,8 +7,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use quorate_chaos::cap::{Call, MINORITY_LIMIT, Row, Side};
 use quorate_chaos::{Cluster, Fault, News, Options};
 use quorate_local::DATA_DIR;
+use serde_json::json;
 
 use crate::check::duration;
 use crate::sim::progress::Line;
@@ -25,6 +27,12 @@ use crate::sim::progress::Line;
   # Counters, sets and strings in eventual keyspaces, through the members' Redis ports
   quorate chaos --kind eventual --for 5m
 
+  # Sessions that hop between members, over two causal keyspaces and a strong one
+  quorate chaos --kind causal --for 5m
+
+  # What does each kind of keyspace answer while the cluster is cut in two?
+  quorate chaos --explain-cap
+
   # Against the cluster that `quorate up` runs in this directory, which nobody else uses meanwhile
   quorate chaos --running ./quorate-data --for 1m
 
@@ -34,16 +42,20 @@ the leader once. Members come and go while the others go on: the cluster grows t
 dead member is replaced by two commands, again and again; with --keep-members it stays as it is, as does a
 cluster that runs already, or one of a single member.
 
---kind eventual changes the weights of members instead, so that keys move in a cluster of five.
+--kind eventual and --kind causal change the weights of members instead, so that keys move in a cluster of five.
 
 It writes chaos.html (a picture), history.jsonl (quorate check --model etcd) and watches.jsonl
-(quorate check --model watch). Ctrl-C ends the faults and checks what there was so far.
+(quorate check --model watch). The history of --kind causal is for quorate check --model claimed.
+Ctrl-C ends the faults and checks what there was so far.
 
 Exit codes: 0 every promise was kept, 1 one was broken, 2 that could not be decided.")]
 pub struct ChaosArguments {
     /// The kind of keyspaces that the clients use
     #[arg(long, value_enum, default_value_t = Kind::Strong, conflicts_with = "running")]
     kind: Kind,
+    /// Cut a cluster of three in two, and print what each kind of keyspace answers on each side
+    #[arg(long, conflicts_with_all = ["kind", "lasting", "seed", "faults", "keep_members", "nodes", "clients", "rate", "running"])]
+    explain_cap: bool,
     /// How long faults go on (30s, 10m, 1h)
     #[arg(long = "for", value_name = "TIME", value_parser = duration, default_value = "1m")]
     lasting: Duration,
@@ -86,6 +98,7 @@ pub struct ChaosArguments {
 enum Kind {
     Strong,
     Eventual,
+    Causal,
 }
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
@@ -102,7 +115,11 @@ impl ChaosArguments {
                 Some(directory) => Cluster::Running(directory),
                 None => Cluster::New { nodes, data_dir, flags },
             },
-            is_eventual: self.kind == Kind::Eventual,
+            kind: match self.kind {
+                Kind::Strong => quorate_chaos::Kind::Strong,
+                Kind::Eventual => quorate_chaos::Kind::Eventual,
+                Kind::Causal => quorate_chaos::Kind::Causal,
+            },
             lasting: self.lasting,
             seed: self.seed,
             faults: self.faults.concat(),
@@ -131,7 +148,18 @@ pub fn main(arguments: ChaosArguments) -> ExitCode {
             if is_json { println!("{}", report.json()) } else { print!("{}", report.text()) }
         }
     };
-    let result = quorate_chaos::run(&arguments.options(), &tell);
+    let result = match arguments.explain_cap {
+        false => quorate_chaos::run(&arguments.options(), &tell),
+        true => quorate_chaos::explain_cap(&arguments.options(), &tell).map(|rows| {
+            drop(line.take());
+            if is_json {
+                println!("{}", cap_json(&rows))
+            } else {
+                print!("{}", cap_text(&rows))
+            }
+            u8::from(!rows.iter().all(Row::agrees))
+        }),
+    };
     drop(line.take());
     match result {
         Ok(code) => ExitCode::from(code),
@@ -140,4 +168,54 @@ pub fn main(arguments: ChaosArguments) -> ExitCode {
             ExitCode::from(2)
         }
     }
+}
+
+/// The results of `--explain-cap` for people.
+fn cap_text(rows: &[Row]) -> String {
+    let cell = |call: &Call| match call.took.as_secs_f64() {
+        seconds if seconds < 1.0 => format!("{} {:.0} ms", call.ending.name(), seconds * 1e3),
+        seconds => format!("{} {seconds:.1} s", call.ending.name()),
+    };
+    let cells = |row: &Row| {
+        let Row { majority, minority, .. } = row;
+        let [left, right] = [majority, minority].map(|side| side.healed.as_deref().unwrap_or("?"));
+        let healed =
+            if row.agrees() { format!("both {left:?}") } else { format!("{left:?} AND {right:?}") };
+        let calls = [&majority.write, &majority.read, &minority.read, &minority.write].map(cell);
+        [row.kind, row.level].map(str::to_owned).into_iter().chain(calls).chain([healed]).collect()
+    };
+    let heading = [
+        "KIND",
+        "LEVEL",
+        "MAJORITY WRITES",
+        "MAJORITY READS",
+        "MINORITY READS",
+        "MINORITY WRITES",
+        "HEALED",
+    ];
+    format!(
+        "
+{}
+The minority cannot learn what the majority has written. So it either refuses a read and stays consistent, or returns
+an old value and stays available. No system can do both during a partition: that is the CAP theorem.
+Where both sides took a write, the later write replaces the earlier one after healing.
+
+stays, crosses  The session on the minority side is a new one, or the one that has written on the majority side.
+not applied     The write was refused and has no effect.
+unknown         The write got no answer, and may still take effect. Clients of the minority wait {MINORITY_LIMIT:?}.
+",
+        crate::columns::table(&heading, rows.iter().map(cells))
+    )
+}
+
+/// The results of `--explain-cap` for programs.
+fn cap_json(rows: &[Row]) -> serde_json::Value {
+    let call = |call: &Call| {
+        let (value, level) = call.read.clone().unzip();
+        let (result, milliseconds) = (call.ending.name(), call.took.as_secs_f64() * 1e3);
+        json!({"result": result, "milliseconds": milliseconds, "value": value, "level": level, "error": call.error})
+    };
+    let side = |side: &Side| json!({"write": call(&side.write), "read": call(&side.read), "healed": side.healed});
+    let row = |row: &Row| json!({"kind": row.kind, "level": row.level, "majority": side(&row.majority), "minority": side(&row.minority)});
+    json!({"rows": rows.iter().map(row).collect::<Vec<_>>()})
 }

@@ -1,4 +1,4 @@
-//! The judges for eventual keyspaces, which compare the final contents of the replicas with the history.
+//! The judges for eventual and causal keyspaces, which compare the final contents of the replicas with the history.
 //!
 //! | judge | question |
 //! |---|---|
@@ -41,6 +41,8 @@ pub type Contents = BTreeMap<String, Reply>;
 struct Write {
     value: String,
     begun: Duration,
+    /// The greatest error of the clocks that decide whether this write is the last one.
+    clocks: Duration,
     /// When the write was acknowledged, and by which member.
     acknowledged: Option<(Duration, String)>,
 }
@@ -49,11 +51,11 @@ struct Write {
 pub struct Writes(BTreeMap<String, (String, Vec<Write>)>);
 
 impl Writes {
-    /// Collects the writes in a history.
+    /// Collects the writes in a history. In the keyspaces `lone`, one replica acknowledges a write.
     ///
     /// # Errors
     /// The history is wrong.
-    pub fn of(history: &History) -> Result<Writes, String> {
+    pub fn of(history: &History, lone: &[&str]) -> Result<Writes, String> {
         let mut writes = Writes(BTreeMap::new());
         let operations = history.operations().map_err(|error| error.to_string())?;
         for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
@@ -62,17 +64,22 @@ impl Writes {
                 continue;
             }
             let name = |value: &Value| value.as_name().unwrap_or_default().to_owned();
+            // A history with claims has the keyspace and the key in a list, and the value in a map.
+            let parts = invoke.key.as_list().unwrap_or(std::slice::from_ref(&invoke.key));
+            let key = parts.iter().map(name).collect::<Vec<_>>().join("/");
+            let is_lone = lone.iter().any(|keyspace| key.starts_with(keyspace));
             let time = |place: usize| Duration::from_nanos(history.events[place].time.unwrap_or(0));
             let ended = |Operation { end, outcome, .. }: &Operation| {
                 end.filter(|_| *outcome == Outcome::Ok)
             };
             let write = Write {
-                value: name(&invoke.value),
+                value: name(invoke.value.get("value").unwrap_or(&invoke.value)),
+                clocks: if is_lone { CLOCKS } else { Duration::ZERO },
                 begun: time(operation.start),
                 acknowledged: ended(operation)
                     .map(|end| (time(end), name(&history.events[end].value))),
             };
-            let key = writes.0.entry(name(&invoke.key));
+            let key = writes.0.entry(key);
             key.or_insert_with(|| (invoke.f.to_string(), Vec::new())).1.push(write);
         }
         Ok(writes)
@@ -91,7 +98,7 @@ impl Writes {
         for (key, (f, writes)) in &self.0 {
             let replies = found.iter().filter_map(|(name, all)| Some((name, all.get(key)?)));
             let mut broken =
-                replies.filter_map(|(name, reply)| Some((name, wrong(f, key, writes, reply)?)));
+                replies.filter_map(|(name, reply)| Some((name, wrong(f, writes, reply)?)));
             complaints.extend(broken.next().map(|(name, why)| format!("{key} at {name}: {why}")));
         }
         let all = self.0.values().flat_map(|(_, writes)| writes);
@@ -133,7 +140,7 @@ impl Writes {
 }
 
 /// Says what is wrong with the final content of a key, if anything is.
-fn wrong(f: &str, key: &str, writes: &[Write], reply: &Reply) -> Option<String> {
+fn wrong(f: &str, writes: &[Write], reply: &Reply) -> Option<String> {
     let sure = || writes.iter().filter(|write| write.acknowledged.is_some());
     match (f, reply) {
         ("increment", Reply::Text(text)) => {
@@ -162,13 +169,12 @@ fn wrong(f: &str, key: &str, writes: &[Write], reply: &Reply) -> Option<String> 
             }
         }
         ("write", Reply::Text(text)) => {
-            let clocks = if key.starts_with(LONE) { CLOCKS } else { Duration::ZERO };
             // A deletion has no value.
             let found = text.as_deref().unwrap_or_default();
             let same = writes.iter().filter(|write| write.value == found);
             // An unknown write may take effect at any time.
             let until = |write: &Write| {
-                write.acknowledged.as_ref().map_or(Duration::MAX, |(at, _)| *at + clocks)
+                write.acknowledged.as_ref().map_or(Duration::MAX, |(at, _)| *at + write.clocks)
             };
             let until = same.map(until).max();
             if until.is_none() && text.is_some() {
@@ -188,7 +194,7 @@ fn wrong(f: &str, key: &str, writes: &[Write], reply: &Reply) -> Option<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::{Journal, text};
+    use crate::journal::{Journal, map, text};
     use crate::verdict::Finding;
 
     /// Two acknowledged writes of a key, one without an answer, and one that was refused.
@@ -203,7 +209,7 @@ mod tests {
                 _ => journal.answered(begun, text("n1")),
             }
         }
-        Writes::of(&journal.finish_all().unwrap().0).unwrap()
+        Writes::of(&journal.finish_all().unwrap().0, &[LONE]).unwrap()
     }
 
     /// What the judge says about a reply of one replica.
@@ -249,12 +255,27 @@ mod tests {
         let write = |value: &str, second| Write {
             value: value.to_owned(),
             begun: Duration::from_secs(second),
+            clocks: Duration::ZERO,
             acknowledged: Some((Duration::from_secs(second), "n1".to_owned())),
         };
         let deleted = [write("a", 1), write("", 2)];
-        assert_eq!(wrong("write", "majority/k", &deleted, &Reply::Text(None)), None);
-        let back = wrong("write", "majority/k", &deleted, &string("a"));
+        assert_eq!(wrong("write", &deleted, &Reply::Text(None)), None);
+        let back = wrong("write", &deleted, &string("a"));
         assert!(back.is_some_and(|why| why.starts_with("expected a deletion of 2")));
+    }
+
+    #[test]
+    fn a_write_of_a_history_with_claims_must_be_kept() {
+        let directory = tempfile::tempdir().unwrap();
+        let journal = Journal::new(&directory.path().join("history"), 0).unwrap();
+        let key = Value::List(vec![text("feed"), text("k")]);
+        let begun = journal.invoke(0, "write", key, map([("value", text("a"))]));
+        journal.answered(begun, map([("level", text("causal"))]));
+        let writes = Writes::of(&journal.finish_all().unwrap().0, &["feed"]).unwrap();
+        for (reply, is_kept) in [(string("a"), true), (Reply::Text(None), false)] {
+            let found = [("n2".to_owned(), Contents::from([("feed/k".to_owned(), reply)]))];
+            assert_eq!(matches!(writes.kept(&found).finding, Finding::Fine(_)), is_kept);
+        }
     }
 
     #[test]
@@ -267,7 +288,7 @@ mod tests {
             journal.answered(begun, text("n1"));
             let begun = journal.invoke(1, "read", key(), Value::Nil);
             journal.answered(begun, Value::Int(number));
-            let space = Space { name: "majority", database: 1, replicas: vec![] };
+            let space = Space { name: "majority", replicas: vec![] };
             let judged = fresh(journal.finish_all().unwrap().0, &space);
             assert_eq!(matches!(judged.finding, Finding::Fine(_)), is_fresh, "{judged:?}");
         }
@@ -290,7 +311,7 @@ mod tests {
             write.acknowledged.iter_mut().for_each(|(at, _)| *at += seconds(2));
         });
         let replicas = quorate_local::directory::ClusterFile::new("".as_ref(), 3, 1).members;
-        let space = Space { name: "one", database: 0, replicas };
+        let space = Space { name: "one", replicas };
         let judge = |victim| {
             let names = ["n1", "n2", "n3"];
             writes.minority(&[isolated(victim)], &names, &space).expect("a verdict").finding

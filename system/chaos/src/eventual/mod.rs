@@ -4,8 +4,8 @@
 //! There are two keyspaces. The first has a replica on each member, and one is enough for a write or a read. The second has
 //! three replicas and needs majorities, so a read finds every acknowledged write.
 
-mod judge;
-mod redis;
+pub mod judge;
+pub mod redis;
 mod worker;
 
 use std::collections::BTreeMap;
@@ -14,18 +14,16 @@ use std::time::{Duration, Instant};
 
 use quorate_base::Dice;
 use quorate_client::native::{
-    KeyspaceCreateRequest, KeyspaceKind, KeyspaceSettings, PlacementListRequest,
-    PlacementSetRequest,
+    KeyspaceKind, KeyspaceSettings, PlacementListRequest, PlacementSetRequest,
 };
 use quorate_local::directory::MemberEntry;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::client::connect;
-use crate::course::{Course, Raged};
+use crate::client::{connect, create_keyspace, retry};
+use crate::course::Course;
 use crate::journal::Journal;
 use crate::verdict::Judged;
-use crate::watcher::Lives;
 use crate::{News, Options, Report, Subject};
 use judge::{Contents, Writes};
 use redis::Redis;
@@ -35,8 +33,6 @@ use worker::Worker;
 const LONE: &str = "one";
 /// The keyspaces by the numbers of their databases, with the replicas that a write or a read needs; 0 for a majority.
 const SPACES: [(&str, u32); 2] = [(LONE, 1), ("majority", 0)];
-/// The time limit for the members to open a new keyspace.
-const OPEN_LIMIT: Duration = Duration::from_secs(30);
 /// The pause between two changes of a weight.
 const RESHAPE: Duration = Duration::from_secs(3);
 /// The time limit for the replicas to agree after the faults. They compare all keys once a minute.
@@ -50,13 +46,11 @@ pub fn flag() -> String {
     format!("--redis-db={}", databases.collect::<Vec<_>>().join(","))
 }
 
-/// An eventual keyspace of the test.
+/// A keyspace of the test.
 #[derive(Clone, Debug)]
 pub struct Space {
     /// The name, with which its keys begin.
     pub name: &'static str,
-    /// The number of its database.
-    pub database: usize,
     /// The members that keep it.
     pub replicas: Vec<MemberEntry>,
 }
@@ -64,31 +58,30 @@ pub struct Space {
 impl Space {
     async fn create(members: &[MemberEntry], database: usize) -> Result<Space, String> {
         let (name, quorum) = SPACES[database];
-        let urls: Vec<_> = members.iter().map(|member| member.client_url.clone()).collect();
-        let request = KeyspaceCreateRequest {
-            name: name.to_owned(),
-            kind: KeyspaceKind::Eventual.into(),
-            settings: Some(KeyspaceSettings {
-                // A member that is cut off takes writes only to the keys that it owns.
-                replicas: if quorum == 1 { members.len().min(7) as u32 } else { 0 },
-                write: quorum,
-                read: quorum,
-                ..KeyspaceSettings::default()
-            }),
+        let settings = KeyspaceSettings {
+            // A member that is cut off takes writes only to the keys that it owns.
+            replicas: if quorum == 1 { members.len().min(7) as u32 } else { 0 },
+            write: quorum,
+            read: quorum,
+            ..KeyspaceSettings::default()
         };
-        let created = connect(&urls, OPEN_LIMIT)?.keyspace_create(request).await;
-        created.map_err(|error| format!("keyspace {name} cannot be created: {error}"))?;
+        create_keyspace(members, name, KeyspaceKind::Eventual, settings).await?;
         for member in members {
-            await_database(member, database).await?;
+            retry(&member.name, async || Redis::connect(url(member), database).await).await?;
         }
-        Ok(Space { name, database, replicas: members.to_vec() })
+        Ok(Space { name, replicas: members.to_vec() })
+    }
+
+    /// The number of the Redis database of an eventual keyspace.
+    fn database(&self) -> usize {
+        SPACES.iter().position(|(name, _)| *name == self.name).expect("an eventual keyspace")
     }
 
     /// The contents of all replicas.
     async fn read(&self, writes: &Writes) -> Result<Vec<Contents>, String> {
         let mut all = Vec::new();
         for replica in &self.replicas {
-            let mut redis = Redis::connect(url(replica), self.database).await?;
+            let mut redis = Redis::connect(url(replica), self.database()).await?;
             let mut contents = Contents::new();
             for (key, read) in writes.keys(self) {
                 let reply = redis.call(&[read, key]).await;
@@ -103,20 +96,6 @@ impl Space {
 
 fn url(member: &MemberEntry) -> &str {
     member.redis.as_deref().expect("the members serve Redis clients")
-}
-
-/// Waits until a member knows the keyspace of a database.
-async fn await_database(member: &MemberEntry, database: usize) -> Result<(), String> {
-    let begun = Instant::now();
-    loop {
-        match Redis::connect(url(member), database).await {
-            Ok(_) => return Ok(()),
-            Err(why) if begun.elapsed() > OPEN_LIMIT => {
-                return Err(format!("{}: {why}", member.name));
-            }
-            Err(_) => sleep(POLL).await,
-        }
-    }
 }
 
 /// Injects faults for the given time, then lets the judges check the results.
@@ -134,24 +113,13 @@ pub async fn storm(
     let least = spaces.iter().map(|space| space.replicas.len()).sum::<usize>() as u16;
     let options = &Options { clients: options.clients.max(least), ..options.clone() };
     let mut course = Course::new(options, 0)?;
-    let mut workers = start(options, &spaces, &course.journal, &mut course.dice);
-    let lives = Arc::new(Lives::new(members.len()));
-    let mut operator = JoinSet::new();
-    let urls = members.iter().map(|member| member.client_url.clone()).collect();
-    operator.spawn(change_weights(urls, course.dice.fork(u64::MAX)));
-    let Raged { raged, .. } = course.rage(options, subject, &lives, None, tell).await?;
-    drop(operator);
-    while workers.join_next().await.is_some() {}
-    tell(News::Progress("the replicas exchange what they missed".to_owned()));
-    let mut complaints: Vec<String> = raged.err().into_iter().collect();
-    complaints.extend(subject.ended());
-    let fine = format!("{} faults survived", course.struck.len());
-    let mut judged = vec![Judged::of("served", complaints, fine)];
-    let (history, samples) = course.journal.finish_all().map_err(|error| error.to_string())?;
-    let writes = Writes::of(&history)?;
-    let (found, agreed) = agreed(&spaces, &writes).await;
-    judged.push(agreed);
-    judged.push(writes.kept(&found));
+    let workers = start(options, &spaces, &course.journal, &mut course.dice);
+    let weights = change_weights(members.to_vec(), course.dice.fork(u64::MAX));
+    let (served, history, samples) =
+        course.rage_at_replicas(options, subject, workers, weights, tell).await?;
+    let writes = Writes::of(&history, &[LONE])?;
+    let (found, agreed) = agreed(&spaces, async |space| space.read(&writes).await).await;
+    let mut judged = vec![served, agreed, writes.kept(&found)];
     judged.push(judge::fresh(history, &spaces[1]));
     let names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
     judged.extend(writes.minority(&course.struck, &names, &spaces[0]));
@@ -159,7 +127,8 @@ pub async fn storm(
 }
 
 /// Keeps changing the weights of members. With more members than replicas, keys then move during the faults.
-async fn change_weights(urls: Vec<String>, mut dice: Dice) {
+pub async fn change_weights(members: Vec<MemberEntry>, mut dice: Dice) {
+    let urls: Vec<_> = members.into_iter().map(|member| member.client_url).collect();
     let Ok(client) = connect(&urls, RESHAPE) else { return };
     loop {
         sleep(RESHAPE).await;
@@ -198,12 +167,15 @@ fn start(
 }
 
 /// Reads all replicas until they agree or the time limit is over. Also returns what each has, by name.
-async fn agreed(spaces: &[Space], writes: &Writes) -> (Vec<(String, Contents)>, Judged) {
+pub async fn agreed(
+    spaces: &[Space],
+    read: impl AsyncFn(&Space) -> Result<Vec<Contents>, String>,
+) -> (Vec<(String, Contents)>, Judged) {
     let name = "agreed";
     let (begun, mut found) = (Instant::now(), BTreeMap::<String, Contents>::new());
     for space in spaces {
         loop {
-            let contents = space.read(writes).await;
+            let contents = read(space).await;
             let is_late = begun.elapsed() > AGREE_LIMIT;
             let difference = match &contents {
                 Ok(contents) => difference(space, contents),

@@ -43,7 +43,7 @@ impl Worker {
                 return;
             }
             if connection.is_none() {
-                connection = Redis::connect(url(&self.member), self.space.database).await.ok();
+                connection = Redis::connect(url(&self.member), self.space.database()).await.ok();
             }
             let Some(redis) = &mut connection else {
                 sleep(PAUSE).await;

@@ -56,7 +56,10 @@ pub fn rage(name: &str, seconds: u64, arguments: &[&str], judges: &[&str]) -> (T
         panic!("{:?}; everything is in {}: {told}", chaos.status, kept.display());
     }
     let told: Value = serde_json::from_str(&told).expect("one JSON object");
-    assert!(told["answered"].as_u64() > Some(500), "hardly anything was done: {told}");
+    assert!(
+        told["answered"].as_u64() > Some(500.min(20 * seconds)),
+        "hardly anything was done: {told}"
+    );
     let verdicts = told["judges"].as_array().expect("a list").iter();
     let verdicts: Vec<_> = verdicts.map(|judge| (&judge["judge"], &judge["verdict"])).collect();
     for &name in judges {
@@ -97,4 +100,79 @@ fn eventual_keyspaces_keep_what_was_acknowledged_and_replicas_agree() {
     let judges = ["served", "agreed", "kept", "fresh", "minority"];
     let (directory, _) = rage("eventual-", DEFAULT_SECONDS, &["--kind=eventual"], &judges);
     assert!(page(&directory).contains("every promise was kept"));
+}
+
+#[test]
+fn sessions_that_hop_get_the_level_that_each_answer_claims() {
+    // The first faults are those that a short run must have.
+    let arguments = ["--kind=causal", "--faults=isolate,kill,all"];
+    let (directory, _) = rage("causal-", 6, &arguments, &["served", "agreed", "kept", "claimed"]);
+    let check = Command::new(Kind::Quorate.program())
+        .args(["check", "--model", "claimed", "-w", "json"])
+        .arg(directory.path().join("history.jsonl"))
+        .output()
+        .expect("run quorate check");
+    let told: Value = serde_json::from_slice(&check.stdout).expect("one JSON object");
+    let claims = told["claims"].as_array().expect("a list");
+    let kept = claims.iter().filter(|claim| claim["verdict"] == "yes");
+    let kept: Vec<_> = kept.map(|claim| [&claim["keyspace"], &claim["level"]]).collect();
+    for (keyspace, level) in [
+        ("feed", "causal"),
+        ("likes", "causal"),
+        ("orders", "linearizable"),
+        ("orders", "sequential"),
+    ] {
+        assert!(kept.iter().any(|row| *row == [keyspace, level]), "{keyspace} {level}: {told}");
+    }
+}
+
+#[test]
+fn explain_cap_measures_each_kind_on_both_sides_of_a_cut() {
+    let directory = tempfile::tempdir().expect("create a directory");
+    let chaos = Command::new(Kind::Quorate.program())
+        .args(["chaos", "--explain-cap", "-w", "json"])
+        .current_dir(directory.path())
+        .output()
+        .expect("run quorate chaos");
+    assert_eq!(chaos.status.code(), Some(0), "{chaos:?}");
+    assert_eq!(directory.path().read_dir().expect("it exists").count(), 0, "nothing is left");
+    let told: Value = serde_json::from_slice(&chaos.stdout).expect("one JSON object");
+    // What the minority side answers to a read and to a write.
+    let (failed, taken) = (&["not applied", "unknown"][..], &["answered"][..]);
+    let expected = [
+        ("strong", "linearizable", "refused", failed),
+        ("strong", "sequential, stays", "old value", failed),
+        ("strong", "sequential, crosses", "refused", failed),
+        ("strong", "bounded, 500 ms", "refused", failed),
+        ("strong", "local", "old value", failed),
+        ("eventual", "serial key", "refused", failed),
+        ("eventual", "quorum", "refused", failed),
+        ("eventual", "one replica", "old value", taken),
+        ("causal", "session stays", "old value", taken),
+        ("causal", "session crosses", "refused", &failed[..1]),
+    ];
+    let rows = told["rows"].as_array().expect("a list");
+    assert_eq!(rows.len(), expected.len());
+    for (row, (kind, level, read, writes)) in rows.iter().zip(expected) {
+        let (majority, minority) = (&row["majority"], &row["minority"]);
+        assert_eq!([&row["kind"], &row["level"]], [kind, level]);
+        assert_eq!(
+            [&majority["write"]["result"], &majority["read"]["value"]],
+            ["answered", "majority"],
+            "{row}"
+        );
+        assert_eq!(minority["read"]["result"], read, "{row}");
+        assert_eq!(minority["read"]["value"] == "before", read == "old value", "{row}");
+        let write = minority["write"]["result"].as_str().expect("a text");
+        assert!(writes.contains(&write), "{row}");
+        let healed = match write {
+            "answered" => &["minority"][..],
+            "not applied" => &["majority"],
+            _ => &["majority", "minority"],
+        };
+        assert!(
+            healed.iter().any(|value| majority["healed"] == *value && minority["healed"] == *value),
+            "{row}"
+        );
+    }
 }
