@@ -53,8 +53,8 @@ const STEPS: [Step; 12] = [
     Step {
         name: "causal",
         what: "more than ten million operations of sessions in simulated causal keyspaces",
-        environment: &[],
-        command: "cargo run --release -- sim hunt --world causal-keyspace --seeds 0..10000",
+        environment: &[("QUORATE_SIM_SEED", "0..4000")],
+        command: "cargo test --release -p quorate-protocols --test all causal_keyspaces",
     },
     Step {
         name: "values",

@@ -1,8 +1,9 @@
 //! The commands for eventual keyspaces: `counter`, `set`, `hash`, and `get`, `put` and `del`.
 
-use super::common::{quorate, until};
+use super::common::{base_port, quorate, until};
 use super::ctl::Member;
 use super::up::Up;
+use crate::redis::client::Redis;
 
 #[test]
 fn values_are_written_and_printed_in_the_usual_formats() {
@@ -121,7 +122,8 @@ fn the_ring_shows_where_keys_are_and_would_be() {
 #[test]
 fn both_sides_of_a_cut_count() {
     let temporary = tempfile::tempdir().unwrap();
-    let up = Up::start(temporary.path(), "--nodes 3");
+    let flags = format!("--nodes 3 --redis --base-port {} -- --redis-db 0=carts", base_port());
+    let up = Up::again(temporary.path(), &flags);
     let run = |line: &str| quorate(temporary.path(), line);
     let file = up.file();
     let at = |member: usize, line: &str| {
@@ -151,4 +153,14 @@ fn both_sides_of_a_cut_count() {
             (sum == "17\n" && cart == "bread\nmilk\n").then_some(())
         });
     }
+
+    // n3 misses a write. Its scans find the key all the same, because they compare as many replicas as reads do.
+    run("node cut n1 --to n3").ok();
+    until("n1 and n2 take a write", || at(1, "put unseen 1").code.filter(|code| *code == 0));
+    let address = file["members"][2]["redis"].as_str().unwrap();
+    let mut redis = Redis::at(address.trim_start_matches("redis://"));
+    assert_eq!(
+        [redis.ask("KEYS un*"), redis.ask("SCAN 0 MATCH un*")],
+        ["[unseen]", "[0 [unseen]]"]
+    );
 }
