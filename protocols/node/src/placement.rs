@@ -270,6 +270,10 @@ impl Placement {
                 ""
             };
             return match keyspace.kind {
+                // The owners of a causal keyspace copy nothing.
+                KeyspaceKind::Causal if keyspace.layout().current.share(NodeId(member)) > 0 => {
+                    format!("all keys{zone}")
+                }
                 KeyspaceKind::Causal => format!("all keys{zone}{state}"),
                 _ => format!("{share} of {PARTITIONS} partitions{zone}{state}"),
             };

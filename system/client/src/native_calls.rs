@@ -32,8 +32,6 @@ calls! {
     Write GuardRemove as guard_remove: GuardRemoveRequest -> GuardRemoveResponse;
     /// Lists the guarded prefixes and the holders of their locks.
     Read GuardList as guard_list: GuardListRequest -> GuardListResponse;
-    /// Reads a page of the earlier versions of a key in a strong keyspace, newest first.
-    Read DataHistory as data_history: DataHistoryRequest -> DataHistoryResponse;
     /// Creates a keyspace, and returns when it can be used.
     Write KeyspaceCreate as keyspace_create: KeyspaceCreateRequest -> KeyspaceResponse;
     /// Changes the settings of a keyspace.

@@ -28,13 +28,17 @@ impl Router {
 
     async fn pass(&self, mut request: Request<Body>) -> Response<Body> {
         let service = &self.services.service;
+        let has_token = request.headers().contains_key(SESSION_METADATA);
+        if has_token && request.uri().path().starts_with("/etcdserverpb.KV/") {
+            return session::not_for_etcd().into_http();
+        }
         let target = match self.keyspaces.find(service, Destination::of(&request)).await {
             Ok(target) => target,
             Err(refusal) => return not_applied(&refusal),
         };
         // The member that serves a forwarded call also continues its session.
         let is_causal = matches!(&target, Target::Eventual(data, _) if data.is_causal());
-        let has_session = (is_causal || request.headers().contains_key(SESSION_METADATA))
+        let has_session = (is_causal || has_token)
             && request.uri().path().starts_with("/quorate.v1.Data/")
             && !matches!(target, Target::There(_));
         if !has_session {

@@ -3,7 +3,7 @@
 use crate::errors::{self, short};
 use crate::service::Service;
 use http::{HeaderMap, HeaderValue, Response};
-use quorate_causal::{SessionError, SessionToken};
+use quorate_causal::{Guarantees, SessionError, SessionToken};
 use quorate_host::SharedSession;
 use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA};
 use std::time::Duration;
@@ -22,7 +22,9 @@ pub async fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSes
             part.trim().parse().and_then(|other| token.merge(&other)).map_err(refused)?;
         }
     }
-    let guarantees = text(GUARANTEES_METADATA).map(|names| names.parse()).transpose();
+    let lists = headers.get_all(GUARANTEES_METADATA).iter();
+    let lists = lists.map(|names| String::from_utf8_lossy(names.as_bytes()).parse::<Guarantees>());
+    let guarantees = lists.reduce(|all, more| Ok(all? | more?)).transpose();
     let guarantees = guarantees.map_err(refused)?.unwrap_or_default();
     let history = service.host.agreed_history_id().await;
     let history = history.map_err(|failure| errors::failed(&failure))?;
@@ -47,6 +49,13 @@ pub fn checked_wait(name: &str, milliseconds: &str) -> Result<Duration, String> 
             SharedSession::MAX_WAIT.as_millis()
         )
     })
+}
+
+/// The refusal of a token in a call of etcd's API for keys, which would ignore it.
+pub fn not_for_etcd() -> Status {
+    Status::invalid_argument(format!(
+        "quorate: etcd's API keeps no sessions: leave {SESSION_METADATA} out, or use quorate.v1.Data"
+    ))
 }
 
 fn refused(error: SessionError) -> Status {

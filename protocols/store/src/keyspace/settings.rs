@@ -104,7 +104,8 @@ impl fmt::Display for EventualError {
                 let reason = match kind {
                     KeyspaceKind::Strong => "a strong keyspace: its quorums are always majorities",
                     KeyspaceKind::Eventual => "an eventual keyspace, which has no leases and no watchers",
-                    KeyspaceKind::Causal => "a causal keyspace, which reads from one replica and has no leases and no watchers",
+                    KeyspaceKind::Causal if *setting == "read" => "a causal keyspace, which reads from one replica: leave the setting out",
+                    KeyspaceKind::Causal => "a causal keyspace, which has no leases and no watchers",
                 };
                 write!(f, "{setting} is {value}, and must be 0 for {reason}")
             }

@@ -90,7 +90,7 @@ async fn read(
     let mut all = DataHistoryResponse::default();
     loop {
         request.limit = (limit - all.changes.len() as u64).min(PAGE) as u32;
-        let mut page = client.data_history(request.clone()).await?;
+        let mut page = super::session::data(client).history(request.clone()).await?;
         all.changes.append(&mut page.changes);
         all = DataHistoryResponse {
             served: all.served.or(page.served),

@@ -298,7 +298,9 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
             format!("{quorum} of {replicas} replicas")
         };
         output.line(format!("write     on {} before it is acknowledged", quorum(settings.write)));
-        output.line(format!("read      compares {}", quorum(settings.read)));
+        if keyspace.kind() == KeyspaceKind::Eventual {
+            output.line(format!("read      compares {}", quorum(settings.read)));
+        }
         output.line(format!("conflicts {}", conflicts(keyspace).unwrap_or_default()));
     } else {
         output.line(format!("leases    {}", limit(settings.max_leases)));

@@ -29,7 +29,7 @@ pub struct Settings {
     /// Most requests that each member takes in a second
     #[arg(long)]
     max_requests: Option<u64>,
-    /// How many replicas of an eventual keyspace must have a write on disk before it is acknowledged [default: a majority]
+    /// How many replicas must have a write on disk before it is acknowledged [default: a majority in an eventual keyspace, 1 in a causal one]
     #[arg(long, value_name = "REPLICAS")]
     write: Option<u32>,
     /// How many replicas of an eventual keyspace a read compares [default: a majority]

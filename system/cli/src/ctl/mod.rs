@@ -89,16 +89,16 @@ enum Command {
     Put(put::Arguments),
     Del(del::Arguments),
     History(history::Arguments),
-    /// Adds to counters of eventual keyspaces, and reads them
+    /// Adds to counters of eventual and causal keyspaces, and reads them
     #[command(subcommand)]
     Counter(values::Counter),
-    /// Adds, removes and reads the members of sets in eventual keyspaces
+    /// Adds, removes and reads sets in eventual and causal keyspaces
     #[command(subcommand)]
     Set(values::Set),
-    /// Writes, removes and reads the fields of hashes in eventual keyspaces
+    /// Writes, removes and reads hashes in eventual and causal keyspaces
     #[command(subcommand)]
     Hash(values::Hash),
-    /// Enables, disables and reads flags in eventual keyspaces
+    /// Enables, disables and reads flags in eventual and causal keyspaces
     #[command(subcommand)]
     Flag(values::Flag),
     Txn(txn::Arguments),
@@ -178,10 +178,12 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
-    use Command::{Counter, Del, Flag, Get, Hash, Put, Set};
+    use Command::{Counter, Del, Flag, Get, Hash, History, Put, Set};
     let Arguments { command, global, .. } = arguments;
-    let is_on_keys =
-        matches!(command, Get(_) | Put(_) | Del(_) | Counter(_) | Set(_) | Hash(_) | Flag(_));
+    let is_on_keys = matches!(
+        command,
+        Get(_) | Put(_) | Del(_) | Counter(_) | Set(_) | Hash(_) | History(_) | Flag(_)
+    );
     block_on(global.session.around(is_on_keys, dispatch(command, &global, is_etcdctl)))
 }
 

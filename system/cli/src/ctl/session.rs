@@ -51,7 +51,7 @@ impl Flags {
         let Some(path) = &self.session else { return command.await };
         if !is_on_keys {
             return Err(Failure::arguments(
-                "--session works with get, put, del, counter, set, hash and flag",
+                "--session works with get, put, del, history, counter, set, hash and flag",
             ));
         }
         let (_, sent) = open(path).map_err(|why| Failure::arguments(unusable(path, &why)))?;

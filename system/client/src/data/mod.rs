@@ -172,6 +172,17 @@ impl Data {
         decode(answer?)
     }
 
+    /// Reads a page of the earlier versions of a key in a strong keyspace, newest first.
+    ///
+    /// # Errors
+    /// Any [`Error`].
+    pub async fn history(
+        &self,
+        request: pb::DataHistoryRequest,
+    ) -> Result<pb::DataHistoryResponse, Error> {
+        decode(self.send(Kind::Read, Rpc::DataHistory, request.encode_to_vec()).await??)
+    }
+
     /// Writes a key, and returns the version that this made: an empty one in an eventual keyspace.
     ///
     /// # Errors

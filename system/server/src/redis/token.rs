@@ -7,6 +7,8 @@ use bytes::Bytes;
 use quorate_causal::{Guarantees, SessionError, SessionToken};
 use quorate_host::SharedSession;
 
+const USAGE: &str = "use SESSION [token] [GUARANTEES names] [WAIT milliseconds]";
+
 /// The session with which a connection begins.
 pub fn new_session(service: &Service) -> SharedSession {
     SharedSession::new(service.host.history_id())
@@ -30,6 +32,9 @@ pub async fn continued(
         (SessionToken::new(history, own.token().dependencies().clone()), own.guarantees);
     let (given, options) = arguments.split_at(arguments.len() % 2);
     if let Some(given) = given.first() {
+        if [&b"GUARANTEES"[..], b"WAIT"].iter().any(|option| given.eq_ignore_ascii_case(option)) {
+            return Err(format!("ERR an option has no value: {USAGE}"));
+        }
         let given: SessionToken = String::from_utf8_lossy(given).parse().map_err(refused)?;
         match given == SessionToken::default() {
             true => token = given,
@@ -42,10 +47,7 @@ pub async fn continued(
             b"GUARANTEES" => guarantees = value.parse::<Guarantees>().map_err(refused)?,
             b"WAIT" => wait = checked_wait("WAIT", &value).map_err(|why| format!("ERR {why}"))?,
             _ => {
-                return Err(format!(
-                    "ERR {} is no option: use SESSION [token] [GUARANTEES names] [WAIT milliseconds]",
-                    short(&option[0])
-                ));
+                return Err(format!("ERR {} is no option: {USAGE}", short(&option[0])));
             }
         }
     }

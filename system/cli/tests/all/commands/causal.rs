@@ -114,6 +114,16 @@ async fn a_session_hops_between_members_and_clients_during_a_partition() {
             refused.body
         );
     }
+    let lists = [
+        ("quorate-session-guarantees", "monotonic-writes"),
+        ("quorate-session-guarantees", "monotonic-reads"),
+    ];
+    let headers =
+        [&lists[..], &[("quorate-keyspace", "feed"), ("quorate-session", &token)]].concat();
+    assert_eq!(
+        http::send(feed.url(3), "POST", "/quorate.v1.Data/Get", &headers, QUESTION).await.status,
+        503
+    );
     let mut far = feed.redis(3);
     far.ask(&format!("SESSION {token} WAIT 0"));
     assert!(far.ask("GET q").starts_with("-TRYAGAIN the session depends on write"));
@@ -193,11 +203,22 @@ async fn refuses_bad_input(feed: &Feed<'_>) {
         assert!(refused.status == 400 && refused.body.contains(why), "{}", refused.body);
         assert!(feed.redis(1).ask(&format!("SESSION {token}")).contains(why));
     }
+    let ignored =
+        http::send(feed.url(1), "POST", "/v3/kv/range", &[("quorate-session", "new")], QUESTION)
+            .await;
+    assert!(ignored.body.contains("keeps no sessions"), "{}", ignored.body);
+    assert!(feed.redis(1).ask("SESSION WAIT").contains("has no value"));
+    feed.at(1, "put k 1 --keyspace default --session strong").ok();
+    assert!(
+        feed.at(4, "history k --level sequential --keyspace default --session strong")
+            .ok()
+            .contains("put")
+    );
     std::fs::write(feed.directory.join("notes"), "my notes").unwrap();
     for (line, code, why) in [
         ("get q --session notes", 128, "holds no token"),
         ("watch q --session fresh", 128, "--session works with"),
-        ("get q --serial", 1, "is causal and has no LEVEL_LINEARIZABLE"),
+        ("get q --serial", 1, "is causal and has no serial keys"),
         ("get q --read 2", 1, "no reads that compare replicas"),
         ("put q 1 --if-absent", 1, "no conditions"),
         ("put q 1 --write 4", 1, "has 3"),

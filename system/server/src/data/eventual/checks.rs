@@ -35,7 +35,11 @@ impl Open {
             (Level::Sequential, _) => "use a strong keyspace",
             _ => return Ok(level),
         };
-        Err(self.lacks(level.as_str_name(), instead))
+        let is_serial = level == Level::Linearizable;
+        Err(self.lacks(
+            if is_serial { "serial keys (LEVEL_LINEARIZABLE)" } else { level.as_str_name() },
+            instead,
+        ))
     }
 
     pub(super) fn check_read_replicas(&self, asked: u32) -> Result<(), Status> {
