@@ -75,15 +75,15 @@ n1 → n2 Causal(Frontier [n1.1] sealed) @1
 n2 ← n1 Causal(Frontier [n1.1] sealed) @1
 n2 → n1 Causal(Frontier [n1.1]) @1
 n1 ← n2 Causal(Frontier [n1.1]) @1
+n2 → n1 Causal(Frontier [n1.1]) @1
+n1 ← n2 Causal(Frontier [n1.1]) @1
+n1 → n2 Causal(Frontier [n1.1] sealed) @1
+n2 ← n1 Causal(Frontier [n1.1] sealed) @1
+n1 → n2 Causal(Frontier [n1.1] sealed) @1
+n2 ← n1 Causal(Frontier [n1.1] sealed) @1
+n2 → n1 Causal(Frontier [n1.1]) @1
+n1 ← n2 Causal(Frontier [n1.1]) @1
 n2 writes #5 b"\x0b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\0\x01\x0b\x01\x04\x01\x01\x01\0"
-n2 → n1 Causal(Frontier [n1.1]) @1
-n1 ← n2 Causal(Frontier [n1.1]) @1
-n1 → n2 Causal(Frontier [n1.1] sealed) @1
-n2 ← n1 Causal(Frontier [n1.1] sealed) @1
-n1 → n2 Causal(Frontier [n1.1] sealed) @1
-n2 ← n1 Causal(Frontier [n1.1] sealed) @1
-n2 → n1 Causal(Frontier [n1.1]) @1
-n1 ← n2 Causal(Frontier [n1.1]) @1
 n2 → n1 Causal(Frontier [n1.1]) @1
 n1 ← n2 Causal(Frontier [n1.1]) @1
 n1 → n2 Causal(Frontier [n1.1] sealed) @1

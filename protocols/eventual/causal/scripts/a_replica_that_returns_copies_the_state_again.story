@@ -28,10 +28,11 @@ n1 ← n2 Causal(Frontier [n1.1]) @0
 n2 ← n1 Causal(Frontier [n1.1]) @0
 n1 writes #4 b"\n\0\0\0\0\0\0\0\x03\0\0\0\x01\0\0\0\x01\0\0\0\0\0\0\0\x01\0"
 n1 writes #5 b"\x0b\x02\x01k\x01\x0b\x01\0\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02\x01\x1c\x01k\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01\x01\x01\x01\r\x0b\x01\0\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01\0\x01\n\x01\x0e\x01\x01\x02\0\0\xc0\x84\x82\x8c\xc6\xd1\x01\0\x01"
+n1 writes #6 b"\x0b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\0\x01\x0b\x01\x04\x01\x01\x01\0"
 n1 Told { id: 1, told: InSession { told: Answer(Done(true)), seen: Dependencies({1: [n0.3 n1.2]}), lost: [] } }
-n1 writes #6 b"\x0b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\0\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02\0\x01\x0b\x01\x04\x01\x01\x02\0"
 n2 writes #4 b"\x0b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x01\0\x01\x0b\x01\x04\x01\x01\x01\0"
-n1 writes #7 b"\x0b\x02\x01k\0\x01\x0b\x01\x04\x01\x01\x02\0"
+n1 writes #7 b"\x0b\x11\t\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02\0\x01\x0b\x01\x04\x01\x01\x02\0"
+n1 writes #8 b"\x0b\x02\x01k\0\x01\x0b\x01\x04\x01\x01\x02\0"
 as expected
 
 # Node 2 joins again before it has removed its replica. It deletes its old key, and answers nobody until the move has ended.
@@ -40,7 +41,7 @@ copying 1 1 12 epoch=4
 run 50ms
 expect 2 k=none finished=4 serves=false
 ---
-n1 writes #8 b"\n\0\0\0\0\0\0\0\x04\0\0\0\x01\0\0\0\x01\0\0\0\0\0\0\0\x01\x01\0\0\0\x02\0\0\0\x02\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02\0\0\0\0"
+n1 writes #9 b"\n\0\0\0\0\0\0\0\x04\0\0\0\x01\0\0\0\x01\0\0\0\0\0\0\0\x01\x01\0\0\0\x02\0\0\0\x02\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x02\0\0\0\0"
 n1 → n2 Causal(Frontier [n1.2]) @4
 n2 ← n1 Causal(Frontier [n1.2]) @4
 n2 → n1 Layout(Layout { epoch: 0, current: 2 of [n1 n2], phase: Settled }) @0

@@ -53,6 +53,8 @@ pub(super) struct Exchange {
     /// The number of fetches that have brought nothing, and the earliest time of the next one.
     fetches: u32,
     fetch_at: Instant,
+    /// The next write takes the stable writes out of the log.
+    pub must_prune: bool,
     /// The last round before a synchronization began, and then the writes that the peers had.
     sync: (u64, Option<VectorClock>),
 }
@@ -68,6 +70,7 @@ impl Exchange {
             expected: VectorClock::default(),
             fetches: 0,
             fetch_at: Instant(0),
+            must_prune: false,
             sync: (round, None),
         }
     }
@@ -297,7 +300,10 @@ impl<E: Engine> CausalReplica<E> {
         } else if self.is_complete() && self.exchange.fetch_at <= now && !ahead.is_empty() {
             self.fetch(*ahead[self.exchange.fetches as usize % ahead.len()].0, now, out);
         }
-        self.prune(out);
+        // Pruning shares the sync of the next write. With a sync of its own, it would delay that write.
+        if std::mem::replace(&mut self.exchange.must_prune, true) {
+            self.prune(out);
+        }
         self.frontiers_changed(now, out);
     }
 
@@ -335,7 +341,7 @@ impl<E: Engine> CausalReplica<E> {
     }
 
     /// Removes stable writes from the log.
-    fn prune(&mut self, out: &mut Out<Node<E>>) {
+    pub(super) fn prune(&mut self, out: &mut Out<Node<E>>) {
         let lacking = |stable: Dot| {
             (self.pruned.get(stable.node) + 1..=stable.counter)
                 .map(move |counter| Dot { counter, ..stable })

@@ -312,6 +312,9 @@ impl<E: Engine> CausalReplica<E> {
             self.sweep.awaits = ticket;
         }
         self.changed.insert(key, (ticket, Stored { state: Some(state), elsewhere }));
+        if std::mem::take(&mut self.exchange.must_prune) {
+            self.prune(out);
+        }
     }
 
     fn journal(
