@@ -42,8 +42,8 @@ mod hunt {
             eprintln!("no mutant has number {id}: docs/mutants.md says how they are numbered");
             return ExitCode::FAILURE;
         }
-        // From 400 on, a mutant without stories and simulations breaks a law, which the tests of its crate check.
-        let has_runs = |id| id < 400 || registry::of_mutant(id).is_some();
+        // Any other mutant has no stories and simulations. It breaks a law, which the tests of its crate check.
+        let has_runs = |id| matches!(id, ..400 | 900..920) || registry::of_mutant(id).is_some();
         let all = mutants::all().into_iter().filter(|mutant| has_runs(mutant.id));
         let wanted = all.filter(|mutant| ids.is_empty() || ids.contains(&mutant.id));
         for mutant in wanted {

@@ -110,7 +110,7 @@ pub async fn get(
         RangeRequest { key, range_end, limit, keys_only, serializable, ..Default::default() };
     if request != known {
         return Err(Failure::arguments(
-            "revisions, orders and counts need a strong keyspace, and no --session: of the flags, --prefix, --from-key, --limit, --keys-only, --consistency and --read work",
+            "eventual and causal keyspaces, and reads with --session, have no revisions, orders and counts: of the flags, --prefix, --from-key, --limit, --keys-only, --consistency and --read work",
         ));
     }
     let data = super::session::data(client).quorums(0, read);
