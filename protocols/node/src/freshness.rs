@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// The most read indices that wait to be applied. Without further ones the bound is only larger.
 const MOST_WAITING: usize = 1_024;
 
-/// Knows a moment before which no acknowledged write is missing in a member's state. `T` is a time on the member's clock.
+/// Bounds the staleness of a member's state: the state has every write that was acknowledged before a recorded time. `T` is a time on the member's clock.
 ///
 /// A read index covers every write that was acknowledged before the member asked for it. So the state has all those writes once it has applied the index. The
 /// time that the answer took counts as age, and a member that gets no answers keeps its old moment.

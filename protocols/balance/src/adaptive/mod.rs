@@ -42,7 +42,7 @@ const PROBE_AFTER: Duration = Duration::from_secs(1);
 const PROBE_PROMISING_AFTER: Duration = Duration::from_millis(20);
 /// A route may be better if one of this many last answers was clearly better, or if it has fewer answers.
 const LATELY: usize = 3;
-/// The least patience with a route whose preference accepts any latency.
+/// The shortest time-out of a route whose preference accepts any latency.
 const PATIENCE: Duration = Duration::from_millis(250);
 /// The expected utility of a route without answers, as a share of the best utility that it can reach. So it is asked before routes that only fail.
 const UNMEASURED: f64 = 1e-6;

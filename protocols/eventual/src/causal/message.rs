@@ -8,7 +8,7 @@ use quorate_clock::{Dot, HybridStamp, VectorClock};
 use quorate_crdt::{Binary, DecodeError, Input, write_list};
 use std::fmt;
 
-/// The first byte of these messages.
+/// The first byte of an encoded [`CausalMessage`].
 pub(crate) const CAUSAL: u8 = 24;
 
 /// A message between two replicas of a causal keyspace.

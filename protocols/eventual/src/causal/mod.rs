@@ -68,7 +68,7 @@ pub(crate) struct CausalReplica<E: Engine> {
     summary: Summary,
     /// The last write of each actor that has left the log.
     pruned: VectorClock,
-    /// Describes what clients see.
+    /// The durable writes, which are the ones that clients see.
     progress: Progress,
     pending: VecDeque<Pending>,
     /// The keys that pending entries change, each with the last of these entries.

@@ -73,7 +73,7 @@ pub struct KeyspaceSettingsChange {
     pub read_replicas: Option<u32>,
 }
 
-/// What the catalogue refuses because of the two kinds.
+/// The changes that the catalogue refuses because of the kind of a keyspace.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum EventualError {
     /// A keyspace of this kind does not have this setting, which must be 0.

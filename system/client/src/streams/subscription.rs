@@ -225,7 +225,7 @@ struct Progress {
 }
 
 impl Progress {
-    /// Whether a batch has the history of the first one.
+    /// True if a batch has the same history id as the first batch.
     fn admits(&self, batch: &Batch) -> bool {
         let order = Ordering::Relaxed;
         let first = self.history.compare_exchange(0, batch.history, order, order);

@@ -206,7 +206,7 @@ impl Selection {
     }
 }
 
-/// The ways out for a reader that retention has overtaken.
+/// The advice for a reader whose next events were removed by retention.
 const AFTER_REMOVAL: &str = "Readers and new groups take --after and --skip-removed.";
 
 impl From<StreamError> for Failure {
