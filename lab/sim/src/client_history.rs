@@ -105,6 +105,7 @@ impl ClientHistory {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::Once(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}

@@ -137,6 +137,7 @@ pub fn applied(world: &mut ServerWorld, command: &Command, outcome: Option<&Outc
         | KeyspaceChange::Adopt { .. }
         | KeyspaceChange::Assign { .. }
         | KeyspaceChange::Finish { .. }
+        | KeyspaceChange::Retire { .. }
         | KeyspaceChange::Member { .. } => {}
         KeyspaceChange::Delete { .. } => world.count("keyspaces deleted"),
     }

@@ -44,6 +44,7 @@ impl<E: Engine> Applier<E> {
             | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::AuditCheckpoint { .. } => (false, false),
             Action::Keyspace(change) => (false, matches!(change, KeyspaceChange::Create { .. })),
             Action::LeaseGrant { .. } => (true, true),
@@ -55,6 +56,15 @@ impl<E: Engine> Applier<E> {
             | Action::Ids(_)
             | Action::Guard(_) => (true, false),
         };
+        self.refuse_by_alarms(corrupt, takes_space)
+    }
+
+    /// Refuses what needs a sound state during CORRUPT, and what takes space during NOSPACE.
+    pub(crate) fn refuse_by_alarms(
+        &self,
+        corrupt: bool,
+        takes_space: bool,
+    ) -> Result<(), StoreError> {
         let raised = |kind: AlarmKind| self.alarms.iter().any(|alarm| alarm.kind == kind);
         if corrupt && raised(AlarmKind::Corrupt) {
             return Err(StoreError::Corrupt);

@@ -18,8 +18,9 @@ use crate::lease::Leases;
 use crate::once::Operations;
 use crate::reader::{ReadError, Reader};
 use crate::session::Sessions;
+use crate::shard::Shard;
 use crate::txn::{self, Path};
-use crate::view::View;
+use crate::view::{Inner, View};
 use crate::{
     Action, Alarm, Answer, Auth, Caller, Command, Event, Fence, Keyspaces, LargeRevision,
     MemberAction, MemberChange, Members, StoreError, TokenChange, Txn, TxnOp,
@@ -87,6 +88,7 @@ pub struct Applier<E: Engine> {
     pub(crate) alarms: Arc<BTreeSet<Alarm>>,
     members: Arc<Members>,
     pub(crate) keyspaces: Arc<Keyspaces>,
+    pub(crate) shard: Arc<Shard>,
     config: Option<Bytes>,
     pub(crate) auth: Arc<Auth>,
     pub(crate) tokens: Vec<TokenChange>,
@@ -132,6 +134,7 @@ impl<E: Engine> Applier<E> {
         let keyspaces = Arc::new(Keyspaces::load(&engine)?);
         let config = engine.get(&[CONFIG])?;
         let auth = Arc::new(Auth::load(&engine)?);
+        let shard = Arc::new(Shard::load(&engine)?);
         Ok(Applier {
             engine,
             meta,
@@ -147,6 +150,7 @@ impl<E: Engine> Applier<E> {
             alarms,
             members,
             keyspaces,
+            shard,
             config,
             auth,
             tokens: Vec::new(),
@@ -323,8 +327,19 @@ impl<E: Engine> Applier<E> {
         let (members, config) = (self.members.clone(), self.config.clone());
         let (alarms, auth) = (self.alarms.clone(), self.auth.clone());
         let keyspaces = self.keyspaces.clone();
-        let guards = self.guards.table().clone();
-        View::new(engine, self.meta, counts, alarms, members, keyspaces, config, auth, guards)
+        let (guards, shard, meta) = (self.guards.table().clone(), self.shard.clone(), self.meta);
+        View::new(Inner {
+            engine,
+            meta,
+            counts,
+            alarms,
+            members,
+            keyspaces,
+            config,
+            auth,
+            guards,
+            shard,
+        })
     }
 
     pub(crate) fn reader(&self, revision: i64) -> Reader<'_, E> {
@@ -349,6 +364,7 @@ impl<E: Engine> Applier<E> {
     ) -> Result<Answer, ReadError> {
         self.check_alarms(action)?;
         self.authorize(caller, action)?;
+        self.check_shard(action)?;
         self.check_guards(&caller.fences, action)?;
         match action {
             Action::Put(put) => {
@@ -394,6 +410,7 @@ impl<E: Engine> Applier<E> {
             Action::Keyspace(change) => self.change_keyspaces(change),
             Action::Ids(change) => self.change_ids(change),
             Action::HistoryId(id) => Ok(self.choose_history_id(*id)?),
+            Action::Shard(steps) => Ok(self.perform_steps(steps)?),
             Action::Downgrade(change) => self.change_downgrade(change.as_ref()),
         }
     }
@@ -409,7 +426,7 @@ impl<E: Engine> Applier<E> {
         }
     }
 
-    fn txn(&mut self, fences: &[Fence], txn: &Txn) -> Result<Answer, ReadError> {
+    pub(crate) fn txn(&mut self, fences: &[Fence], txn: &Txn) -> Result<Answer, ReadError> {
         let reader = self.reader(self.meta.revision);
         let mut path = Path::default();
         txn::decide(&reader, txn, &mut path)?;

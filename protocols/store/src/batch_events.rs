@@ -21,6 +21,11 @@ pub struct LargeRevision {
 }
 
 impl LargeRevision {
+    /// Says that the revisions up to this one were skipped. They have no changes, so both keys are empty.
+    pub(crate) fn skipped_to(revision: i64) -> LargeRevision {
+        LargeRevision { revision, first: Bytes::new(), last: Bytes::new() }
+    }
+
     fn widen(&mut self, key: &Bytes) {
         if *key < self.first {
             self.first = key.clone();

@@ -31,10 +31,10 @@ impl Revision {
     }
 }
 
-fn pair_of(key: &Bytes, header: &Header, record: &Bytes) -> KeyValue {
+fn pair_of(key: &Bytes, header: &Header, value: Bytes) -> KeyValue {
     KeyValue {
         key: key.clone(),
-        value: record.slice(HEADER..),
+        value,
         create_revision: header.create,
         mod_revision: header.begun.revision,
         version: header.version,
@@ -62,12 +62,23 @@ impl<E: Engine> Applier<E> {
         put: &Put,
         old: Option<Bytes>,
     ) -> Result<Option<KeyValue>, EngineError> {
+        self.put_as(revision, put, old, None)
+    }
+
+    /// Does the same. A key that has `moved` here from another shard keeps its create revision and its number of writes.
+    pub(crate) fn put_as(
+        &mut self,
+        revision: &mut Revision,
+        put: &Put,
+        old: Option<Bytes>,
+        moved: Option<&KeyValue>,
+    ) -> Result<Option<KeyValue>, EngineError> {
         let at = revision.stamp();
         let prev = match &old {
             Some(record) => {
                 let header = Header::read(record)?;
                 self.move_to_history(at, &put.key, record);
-                Some(pair_of(&put.key, &header, record))
+                Some(pair_of(&put.key, &header, record.slice(HEADER..)))
             }
             None => None,
         };
@@ -82,8 +93,8 @@ impl<E: Engine> Applier<E> {
         let lease = if put.ignore_lease { old_lease } else { put.lease };
         let header = Header {
             begun: at,
-            create: kept.map_or(at.revision, |kv| kv.create_revision),
-            version: kept.map_or(1, |kv| kv.version + 1),
+            create: moved.or(kept).map_or(at.revision, |kv| kv.create_revision),
+            version: moved.map_or(kept.map_or(1, |kv| kv.version + 1), |kv| kv.version),
             lease,
         };
         layout::begin(&mut self.key, CURRENT);
@@ -113,14 +124,7 @@ impl<E: Engine> Applier<E> {
         }
         if let Some(limit) = self.options.events {
             let event = || {
-                let kv = KeyValue {
-                    key: put.key.clone(),
-                    value: value.clone(),
-                    create_revision: header.create,
-                    mod_revision: at.revision,
-                    version: header.version,
-                    lease,
-                };
+                let kv = pair_of(&put.key, &header, value.clone());
                 Event { delete: false, kv, prev: prev.clone() }
             };
             if at.sub == 1 && mutant!(STORE_316_EVENT_TWICE) {
@@ -184,7 +188,7 @@ impl<E: Engine> Applier<E> {
     ) -> Result<KeyValue, EngineError> {
         let at = revision.stamp();
         let header = Header::read(&record)?;
-        let pair = pair_of(&key, &header, &record);
+        let pair = pair_of(&key, &header, record.slice(HEADER..));
         self.move_to_history(at, &key, &record);
         layout::begin(&mut self.key, CURRENT);
         self.key.extend_from_slice(&key);

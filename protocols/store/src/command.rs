@@ -75,6 +75,8 @@ pub enum Action {
     Ids(crate::IdsChange),
     /// Proposes the history id of a restored cluster. Only the first proposal after a restore has an effect.
     HistoryId(u64),
+    /// Steps of transactions in one shard of a sharded keyspace.
+    Shard(Vec<crate::shard::Step>),
     /// Begins a downgrade to an older build; `None` ends the current one.
     Downgrade(Option<Downgrade>),
     /// Reports the progress of a member's audit log. It does not change the state.
@@ -330,6 +332,8 @@ pub enum Answer {
     AuditCheckpoint,
     Downgrade,
     HistoryId,
+    /// The reply to each step.
+    Shard(Vec<crate::shard::Reply>),
     /// The changed keyspace, or the deleted one.
     Keyspace(Box<Keyspace>),
     /// The lease of a worker number; `None` after a change of the layout.
@@ -465,6 +469,8 @@ pub enum StoreError {
     OperationForgotten,
     /// Another request had this operation id.
     OperationReused,
+    /// A shard refused the request, or the catalogue a change of shards.
+    Shard(crate::shard::ShardError),
     /// A downgrade is under way.
     DowngradeInProcess,
     /// No downgrade is under way.

@@ -38,7 +38,7 @@ use crate::engine::{Engine, EngineError, EngineRead};
 use crate::hash::Checksum;
 use crate::layout::{
     ALARM, AUTH, CONFIG, CURRENT, DOWNGRADE, GUARD, IDS, KEYSPACE, LEASE, MEMBER, META, Meta,
-    read_u32, read_u64,
+    SHARD, read_u32, read_u64,
 };
 use crate::view::View;
 use crate::weight::WEIGHTS;
@@ -53,8 +53,8 @@ pub const FINGERPRINT: u32 = 2;
 pub(crate) const KEY: [u8; 2] = [META, 1];
 
 /// The spaces whose records are part of the total.
-const COUNTED: [u8; 10] =
-    [CURRENT, LEASE, ALARM, AUTH, MEMBER, CONFIG, KEYSPACE, GUARD, DOWNGRADE, IDS];
+const COUNTED: [u8; 11] =
+    [CURRENT, LEASE, ALARM, AUTH, MEMBER, CONFIG, KEYSPACE, GUARD, DOWNGRADE, IDS, SHARD];
 
 /// The number of newest fingerprints that a member keeps, the distance between the older ones that
 /// it also keeps, and the number of those.

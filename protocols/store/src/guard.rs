@@ -169,7 +169,7 @@ impl Guards {
     }
 
     /// Refuses a write to `range` if a token is missing.
-    fn check(&self, fences: &[Fence], range: &KeyRange) -> Result<(), StoreError> {
+    pub fn check(&self, fences: &[Fence], range: &KeyRange) -> Result<(), StoreError> {
         for (prefix, lock) in self.table.iter() {
             if !touches(range, prefix) || range.is_within(&queue_range(lock)) {
                 continue;
@@ -183,6 +183,12 @@ impl Guards {
             }
         }
         Ok(())
+    }
+
+    /// The queues of the locks that guard some key of `range`.
+    pub fn queues_of(&self, range: &KeyRange) -> Vec<KeyRange> {
+        let guards = self.table.iter().filter(|(prefix, _)| touches(range, prefix));
+        guards.map(|(_, lock)| queue_range(lock)).collect()
     }
 
     fn check_path(&self, fences: &[Fence], txn: &Txn, path: &mut Path) -> Result<(), StoreError> {
@@ -240,6 +246,7 @@ impl<E: Engine> Applier<E> {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}
         }

@@ -27,6 +27,7 @@
 //! | `OPERATIONS` | nothing | the greatest sequence of a forgotten operation id, see `once.rs` |
 //! | `OPERATIONS` | user, client | the last write of a client with operation ids |
 //! | `IDS` | nothing | the layout and the worker numbers of unique ids, see `ids.rs` |
+//! | `SHARD` | table, key | the map, the intents and the decisions of a shard, see `shard/state.rs` |
 //!
 //! A record is mod revision, sub-revision, create revision, version, lease, value.
 //!
@@ -63,14 +64,15 @@ pub(crate) const KEYSPACE: u8 = 0x72;
 pub(crate) const GUARD: u8 = 0x80;
 pub(crate) const DOWNGRADE: u8 = 0x90;
 pub(crate) const IDS: u8 = 0xa0;
+pub(crate) const SHARD: u8 = 0xb0;
 /// This prefix lies in the space `DOWNGRADE`, because older builds copy and count all records of that space and read only the first one. So operation ids do not
 /// prevent a downgrade.
 pub(crate) const OPERATIONS: [u8; 2] = [DOWNGRADE, 1];
 
 /// All spaces, ascending.
-pub(crate) const SPACES: [u8; 16] = [
+pub(crate) const SPACES: [u8; 17] = [
     META, CURRENT, HISTORY, LOG, LEASE, ATTACHED, SESSION, ALARM, BUCKET, AUTH, MEMBER, CONFIG,
-    KEYSPACE, GUARD, DOWNGRADE, IDS,
+    KEYSPACE, GUARD, DOWNGRADE, IDS, SHARD,
 ];
 
 /// The length of a record's header, in front of the value.

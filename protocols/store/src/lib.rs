@@ -26,6 +26,7 @@
 //! - [`View`] answers reads; [`Ring`], [`Cursor`] and [`WatchIndex`] serve watchers.
 //! - [`Lessor`] tracks when leases expire; only the leader has one. [`AutoCompactor`] picks the
 //!   revisions of automatic compactions.
+//! - [`shard`] has the locks and the steps of transactions, for a state that is one shard of a keyspace.
 //! - [`Installer`] fills an empty engine from the snapshot chunks of another member.
 //!
 //! # The rules that the code keeps
@@ -92,6 +93,7 @@ mod reader;
 mod retention;
 mod ring;
 mod session;
+pub mod shard;
 mod snapshot;
 pub mod touch;
 mod txn;
@@ -129,12 +131,12 @@ pub use keyspace::{
     Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange,
     KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME,
     MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, READ_REPLICA_LEVEL,
-    Stage,
+    Stage, split_shard_name,
 };
 pub use lease::Lease;
 pub use lessor::{CHECKPOINT, Due, Lessor, RETRY, REVOKES_PER_SECOND, Renewal};
 pub use member::Members;
-pub use once::Once;
+pub use once::{Once, OperationId, OperationRecord};
 pub use page::Page;
 pub use quorate_engine::{Engine, EngineError, EngineRead, MemEngine, MemView, Pair};
 pub use quorate_ring::{Assignment, Layout, Phase};
@@ -142,6 +144,7 @@ pub use reader::{RangeSize, ReadError, UpTo};
 pub use retention::{AutoCompactor, Retention};
 pub use ring::{Entry, Ring};
 pub use session::{INTERVALS, ORIGINS};
+pub use shard::ShardMap;
 pub use snapshot::{Chunk, InstallError, Installer, Summary, Survey};
 pub use validate::{MAX_KEY_BYTES, ValidationError};
 pub use view::{KvHash, Size, View};

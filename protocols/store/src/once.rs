@@ -43,43 +43,110 @@ impl Once {
     pub const AHEAD: Duration = Duration::from_secs(5);
     /// The most clients that a keyspace remembers. One more replaces the client with the oldest write.
     pub const CLIENTS: usize = 16_384;
-
-    fn age(&self, sequence: u64) -> Duration {
-        Duration::from_micros(self.received.saturating_sub(sequence))
-    }
 }
 
 /// The checksum of a user's name, and a client of that user.
 type Owner = (u64, u64);
 
-/// The last write of a client.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Record {
-    sequence: u64,
-    request: u64,
-    /// The revision of the state after the write.
-    revision: i64,
-    /// The write has made that revision.
-    changed: bool,
-    /// The conditions of the write held.
-    succeeded: bool,
+/// An operation id with its user. The other fields are those of [`Once`].
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[allow(missing_docs)]
+pub struct OperationId {
+    /// The checksum of the user's name; 0 without a user.
+    pub user: u64,
+    pub client: u64,
+    pub sequence: u64,
+    pub received: u64,
+    pub request: u64,
 }
 
-impl Record {
-    fn encode(&self) -> Vec<u8> {
-        let numbers = [self.sequence, self.request, self.revision as u64].map(u64::to_be_bytes);
-        [numbers.as_flattened(), &[u8::from(self.changed), u8::from(self.succeeded)]].concat()
+impl OperationId {
+    /// The id of a caller's write.
+    pub fn new(caller: &Caller, once: &Once) -> OperationId {
+        let user = match &caller.user {
+            User::Named(name) if !mutant!(ONCE_911_USERS_SHARE_IDS) => checksum(name),
+            User::Named(_) | User::Nobody | User::Member => 0,
+        };
+        let Once { client, sequence, received, request, .. } = *once;
+        OperationId { user, client, sequence, received, request }
     }
 
-    fn decode(bytes: &[u8]) -> Option<Record> {
-        (bytes.len() == 26).then(|| Record {
-            sequence: read_u64(bytes, 0),
-            request: read_u64(bytes, 8),
+    fn owner(&self) -> Owner {
+        (self.user, self.client)
+    }
+}
+
+/// The last write of a client.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct OperationRecord {
+    /// Its id. The time at which it was received is not stored.
+    pub id: OperationId,
+    /// The revision of the state after the write; 0 for a write to several shards.
+    pub revision: i64,
+    /// The write has made that revision.
+    pub changed: bool,
+    /// The conditions of the write held.
+    pub succeeded: bool,
+    /// In a shard, bit `n` says that operation `n` has deleted a key. Keys leave a shard without their history, so a repeat cannot read the answer there.
+    pub deleted: Option<u128>,
+}
+
+impl OperationRecord {
+    /// The record of a write to a shard.
+    pub fn new(id: OperationId, answer: &Answer, revision: i64, changed: bool) -> OperationRecord {
+        let answers = if let Answer::Txn { answers, .. } = answer { &answers[..] } else { &[] };
+        let has_deleted = |answer: &Answer| matches!(answer, Answer::Delete { deleted: 1.., .. });
+        let bits = (0..128).zip(answers).filter(|(_, answer)| has_deleted(answer));
+        let deleted = Some(bits.map(|(bit, _)| 1 << bit).sum());
+        let succeeded = !matches!(answer, Answer::Txn { succeeded: false, .. });
+        OperationRecord { id, revision, changed, succeeded, deleted }
+    }
+
+    /// The answer that a transaction got in a sharded keyspace. If its conditions did not hold, the answer has no results.
+    ///
+    /// # Errors
+    /// [`StoreError::OperationForgotten`] if the answer has values or counts, which the record does not keep.
+    pub fn answer(&self, txn: &Txn) -> Result<Answer, StoreError> {
+        let of = |(bit, operation): (u32, &TxnOp)| match operation {
+            TxnOp::Put(put) if !put.prev_kv => Some(Answer::Put { prev: None }),
+            TxnOp::Delete(delete) if delete.range.is_single() && !delete.prev_kv => {
+                let deleted = (self.deleted?.checked_shr(bit)? & 1) as i64;
+                Some(Answer::Delete { deleted, prev: Vec::new() })
+            }
+            TxnOp::Range(_) | TxnOp::Put(_) | TxnOp::Delete(_) | TxnOp::Txn(_) => None,
+        };
+        let answers = (0..).zip(txn::branch(txn, self.succeeded)).map(of).collect::<Option<_>>();
+        let answers = answers.or((!self.succeeded && !self.changed).then(Vec::new));
+        let answers = answers.ok_or(StoreError::OperationForgotten)?;
+        Ok(Answer::Txn { succeeded: self.succeeded, answers })
+    }
+
+    fn to_bytes(self) -> Vec<u8> {
+        let numbers = [self.id.sequence, self.id.request, self.revision as u64];
+        let flags = [u8::from(self.changed), u8::from(self.succeeded)];
+        let mut bytes = [numbers.map(u64::to_be_bytes).as_flattened(), &flags].concat();
+        bytes.extend(self.deleted.into_iter().flat_map(u128::to_be_bytes));
+        bytes
+    }
+
+    fn from_bytes((user, client): Owner, bytes: &[u8]) -> Option<OperationRecord> {
+        let deleted = match bytes.get(26..)? {
+            [] => None,
+            bits => Some(u128::from_be_bytes(bits.try_into().ok()?)),
+        };
+        let (sequence, request) = (read_u64(bytes, 0), read_u64(bytes, 8));
+        Some(OperationRecord {
+            id: OperationId { user, client, sequence, received: 0, request },
             revision: read_i64(bytes, 16),
             changed: bytes[24] == 1,
             succeeded: bytes[25] == 1,
+            deleted,
         })
     }
+}
+
+fn age(sequence: u64, now: u64) -> Duration {
+    Duration::from_micros(now.saturating_sub(sequence))
 }
 
 fn engine_key((user, client): Owner) -> Vec<u8> {
@@ -98,7 +165,7 @@ fn load_forgotten<R: EngineRead>(engine: &R) -> Result<u64, EngineError> {
 /// The records of all clients, as the engine has them.
 #[derive(Debug, Default)]
 pub(crate) struct Operations {
-    records: BTreeMap<Owner, Record>,
+    records: BTreeMap<Owner, OperationRecord>,
     /// The first entry is dropped next.
     by_sequence: BTreeSet<(u64, Owner)>,
     /// The greatest sequence of a dropped record.
@@ -113,13 +180,18 @@ impl Operations {
         }
         for pair in engine.range(&engine_key((0, 0)), Some(&[OPERATIONS[0], OPERATIONS[1] + 1])) {
             let (key, value) = pair?;
-            let record =
-                Record::decode(&value).filter(|_| key.len() == 18).ok_or_else(malformed)?;
-            let owner = (read_u64(&key, 2), read_u64(&key, 10));
-            all.by_sequence.insert((record.sequence, owner));
+            let owner = (key.len() == 18).then(|| (read_u64(&key, 2), read_u64(&key, 10)));
+            let owner = owner.ok_or_else(malformed)?;
+            let record = OperationRecord::from_bytes(owner, &value).ok_or_else(malformed)?;
+            all.by_sequence.insert((record.id.sequence, owner));
             all.records.insert(owner, record);
         }
         Ok(all)
+    }
+
+    /// All records, and the greatest sequence of a dropped one.
+    pub fn export(&self) -> (Vec<OperationRecord>, u64) {
+        (self.records.values().copied().collect(), self.forgotten)
     }
 }
 
@@ -131,45 +203,73 @@ impl<E: Engine> Applier<E> {
         caller: &Caller,
         once: &Once,
     ) -> Result<(Answer, i64), ReadError> {
-        let user = match &caller.user {
-            User::Named(name) if !mutant!(ONCE_911_USERS_SHARE_IDS) => checksum(name),
-            User::Named(_) | User::Nobody | User::Member => 0,
-        };
-        let owner = (user, once.client);
-        self.drop_operations(once)?;
-        let last = self.operations.records.get(&owner).copied();
-        if let Some(first) = last.filter(|last| last.sequence == once.sequence) {
+        let id = OperationId::new(caller, once);
+        let first = self.first_attempt(&id);
+        if matches!(first, Ok(Some(_)) | Err(ReadError::Store(StoreError::OperationReused))) {
             self.authorize(caller, &once.action)?;
-            if first.request != once.request {
-                return Err(StoreError::OperationReused.into());
-            }
-            return Ok((self.first_answer(&once.action, &first)?, first.revision));
         }
-        let is_replaced = last.is_some_and(|last| last.sequence > once.sequence)
-            && !mutant!(ONCE_912_LATE_ATTEMPT_APPLIED);
-        let is_dropped =
-            once.sequence <= self.operations.forgotten && !mutant!(ONCE_913_TRUSTS_CLOCKS);
-        if is_replaced || is_dropped || once.age(once.sequence) > Once::REPEATABLE {
-            return Err(StoreError::OperationForgotten.into());
+        if let Some(first) = first? {
+            return Ok((self.first_answer(&once.action, &first)?, first.revision));
         }
         let before = self.meta.revision;
         let answer = self.perform(term, caller, &once.action)?;
-        let Once { sequence, request, .. } = *once;
-        let (revision, changed) = (self.meta.revision, self.meta.revision > before);
-        let succeeded = !matches!(answer, Answer::Txn { succeeded: false, .. });
-        if succeeded || !mutant!(ONCE_914_REFUSAL_NOT_RECORDED) {
-            let record = Record { sequence, request, revision, changed, succeeded };
-            self.set_operation(owner, Some(record));
-            self.drop_operations(once)?;
+        let mut record =
+            OperationRecord::new(id, &answer, self.meta.revision, self.meta.revision > before);
+        record.deleted = record.deleted.filter(|_| self.shard.has_map());
+        if record.succeeded || !mutant!(ONCE_914_REFUSAL_NOT_RECORDED) {
+            self.record_operation(record)?;
         }
-        Ok((answer, revision))
+        Ok((answer, self.meta.revision))
     }
 
-    /// Drops the records that have expired when `once` was received, and the oldest ones above the limit.
-    fn drop_operations(&mut self, once: &Once) -> Result<(), EngineError> {
+    /// The record of an earlier attempt with this id; `None` if there was certainly no such attempt.
+    pub(crate) fn first_attempt(
+        &mut self,
+        id: &OperationId,
+    ) -> Result<Option<OperationRecord>, ReadError> {
+        self.drop_operations(id.received, 0)?;
+        let last = self.operations.records.get(&id.owner()).copied();
+        if let Some(first) = last.filter(|last| last.id.sequence == id.sequence) {
+            let is_same = first.id.request == id.request;
+            return if is_same { Ok(Some(first)) } else { Err(StoreError::OperationReused.into()) };
+        }
+        let is_replaced = last.is_some_and(|last| last.id.sequence > id.sequence)
+            && !mutant!(ONCE_912_LATE_ATTEMPT_APPLIED);
+        let is_dropped =
+            id.sequence <= self.operations.forgotten && !mutant!(ONCE_913_TRUSTS_CLOCKS);
+        if is_replaced || is_dropped || age(id.sequence, id.received) > Once::REPEATABLE {
+            return Err(StoreError::OperationForgotten.into());
+        }
+        Ok(None)
+    }
+
+    /// Replaces the record of a client.
+    pub(crate) fn record_operation(&mut self, record: OperationRecord) -> Result<(), EngineError> {
+        self.set_operation(record.id.owner(), Some(record));
+        self.drop_operations(record.id.received, 0)
+    }
+
+    /// Adds the records of another shard, unless newer ones are known.
+    pub(crate) fn import_operations(
+        &mut self,
+        records: &[OperationRecord],
+        forgotten: u64,
+    ) -> Result<(), EngineError> {
+        for record in records {
+            let known = self.operations.records.get(&record.id.owner());
+            if known.is_none_or(|known| known.id.sequence < record.id.sequence) {
+                self.set_operation(record.id.owner(), Some(*record));
+            }
+        }
+        self.drop_operations(0, forgotten)
+    }
+
+    /// Drops the records that have expired at the time `now`, and the oldest ones above the limit. Unknown ids up to `forgotten` are refused from now on.
+    fn drop_operations(&mut self, now: u64, forgotten: u64) -> Result<(), EngineError> {
         let before = self.operations.forgotten;
+        self.operations.forgotten = before.max(forgotten);
         while let Some(&(sequence, owner)) = self.operations.by_sequence.first()
-            && (once.age(sequence) > Once::REPEATABLE + Once::AHEAD
+            && (age(sequence, now) > Once::REPEATABLE + Once::AHEAD
                 || self.operations.records.len() > Once::CLIENTS)
         {
             self.set_operation(owner, None);
@@ -182,17 +282,21 @@ impl<E: Engine> Applier<E> {
     }
 
     /// Writes or deletes a record, without reading the engine.
-    fn set_operation(&mut self, owner: Owner, new: Option<Record>) {
+    fn set_operation(&mut self, owner: Owner, new: Option<OperationRecord>) {
         let Operations { records, by_sequence, .. } = &mut self.operations;
+        let stored = |it: OperationRecord| OperationRecord {
+            id: OperationId { received: 0, ..it.id },
+            ..it
+        };
         let old = match new {
-            Some(new) => records.insert(owner, new),
+            Some(new) => records.insert(owner, stored(new)),
             None => records.remove(&owner),
         };
         if let Some(old) = old {
-            by_sequence.remove(&(old.sequence, owner));
+            by_sequence.remove(&(old.id.sequence, owner));
         }
-        by_sequence.extend(new.map(|new| (new.sequence, owner)));
-        let (key, [old, new]) = (engine_key(owner), [old, new].map(|it| Some(it?.encode())));
+        by_sequence.extend(new.map(|new| (new.id.sequence, owner)));
+        let (key, [old, new]) = (engine_key(owner), [old, new].map(|it| Some(it?.to_bytes())));
         self.update_total(&key, old.as_deref(), new.as_deref());
         match new {
             Some(value) => self.engine.put(&key, &value),
@@ -201,13 +305,14 @@ impl<E: Engine> Applier<E> {
     }
 
     /// The answer that the action got when it was applied.
-    fn first_answer(&self, action: &Action, first: &Record) -> Result<Answer, ReadError> {
-        let Record { changed, succeeded, .. } = *first;
+    fn first_answer(&self, action: &Action, first: &OperationRecord) -> Result<Answer, ReadError> {
+        let OperationRecord { changed, succeeded, .. } = *first;
         match action {
             Action::Put(put) if !put.prev_kv => Ok(Answer::Put { prev: None }),
             Action::Delete(delete) if delete.range.is_single() && !delete.prev_kv => {
                 Ok(Answer::Delete { deleted: changed.into(), prev: Vec::new() })
             }
+            Action::Txn(txn) if first.deleted.is_some() => Ok(first.answer(txn)?),
             Action::Txn(txn) => match self.first_answers(txn, first) {
                 Ok(answers) => Ok(Answer::Txn { succeeded, answers }),
                 // After a compaction, the caller still learns that a condition did not hold.
@@ -222,7 +327,7 @@ impl<E: Engine> Applier<E> {
     }
 
     /// The answers of the operations of a transaction. Each operation saw the state before the transaction, or an earlier write of it to the same key.
-    fn first_answers(&self, txn: &Txn, first: &Record) -> Result<Vec<Answer>, ReadError> {
+    fn first_answers(&self, txn: &Txn, first: &OperationRecord) -> Result<Vec<Answer>, ReadError> {
         let operations = txn::branch(txn, first.succeeded);
         let (mut answers, mut written) = (Vec::new(), BTreeSet::new());
         for operation in operations {

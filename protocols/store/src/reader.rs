@@ -5,6 +5,7 @@ use crate::count::CountIndex;
 use crate::engine::{EngineError, EngineRead};
 use crate::history::{self, AsOf, Version};
 use crate::layout::{self, Change, Kind, LOG, Stamp};
+use crate::shard::Found;
 use crate::weight::Sum;
 use crate::{
     Compare, CompareResult, CompareTarget, KeyRange, KeyValue, Range, RangeAnswer, SortOrder,
@@ -181,12 +182,7 @@ impl<'a, R: EngineRead> Reader<'a, R> {
                 more @ UpTo::More { .. } => return Ok(more),
             }
         };
-        sort(&mut answer.kvs, ask);
-        if ask.limit > 0 && answer.kvs.len() as i64 > ask.limit {
-            answer.kvs.truncate(ask.limit as usize);
-            answer.more = true;
-        }
-        ask.leave_out(&mut answer.kvs);
+        ask.arrange(&mut answer);
         Ok(UpTo::Whole(answer))
     }
 
@@ -340,25 +336,67 @@ impl<'a, R: EngineRead> Reader<'a, R> {
 
     /// Whether a compare holds (contract item 25).
     pub fn holds(&self, compare: &Compare) -> Result<bool, EngineError> {
+        Ok(compare.holds(self.find(compare)?))
+    }
+
+    /// Evaluates a compare on the keys that exist.
+    pub fn find(&self, compare: &Compare) -> Result<Found, EngineError> {
+        let of = |version: &Version| match matches(compare, version) {
+            true => Found::Holds,
+            false => Found::Fails,
+        };
         if compare.range.is_single() {
-            let found = self.one(&compare.range.key, 0)?;
-            return Ok(match found {
-                Some(version) => matches(compare, &version),
-                None => matches_missing(compare),
-            });
+            return Ok(self.one(&compare.range.key, 0)?.as_ref().map_or(Found::Nothing, of));
         }
-        if compare.range.is_empty() {
-            return Ok(matches_missing(compare));
-        }
-        let (from, to) = bounds(&compare.range);
-        let mut any = false;
-        for version in history::newest(self.engine, from, to) {
-            any = true;
-            if !matches(compare, &version?) {
-                return Ok(false);
+        let ((from, to), mut found) = (bounds(&compare.range), Found::Nothing);
+        if !compare.range.is_empty() {
+            for version in history::newest(self.engine, from, to) {
+                found = of(&version?);
+                if found == Found::Fails {
+                    break;
+                }
             }
         }
-        Ok(any || matches_missing(compare))
+        Ok(found)
+    }
+}
+
+impl Compare {
+    /// Whether this compare holds, given what it has found.
+    pub fn holds(&self, found: Found) -> bool {
+        found == Found::Holds || found == Found::Nothing && matches_missing(self)
+    }
+}
+
+impl Range {
+    /// The answer to this range, from the answers of several shards. They must have values if the pairs are sorted by them.
+    pub fn merge(&self, answers: impl IntoIterator<Item = RangeAnswer>) -> RangeAnswer {
+        let mut all = RangeAnswer::default();
+        for RangeAnswer { kvs, more, count } in answers {
+            all.kvs.extend(kvs);
+            (all.more, all.count) = (all.more || more, all.count + count);
+        }
+        all.kvs.sort_by(|a, b| a.key.cmp(&b.key));
+        if self.target == SortTarget::Key && self.order == SortOrder::Descend {
+            all.kvs.reverse();
+        }
+        self.arrange(&mut all);
+        all
+    }
+
+    /// Sorts the pairs, applies the limit, and removes the values that were not asked for.
+    fn arrange(&self, answer: &mut RangeAnswer) {
+        sort(&mut answer.kvs, self);
+        if self.limit > 0 && answer.kvs.len() as i64 > self.limit {
+            answer.kvs.truncate(self.limit as usize);
+            answer.more = true;
+        }
+        self.leave_out(&mut answer.kvs);
+    }
+
+    /// True if the range filters or sorts its pairs by their revisions.
+    pub fn compares_revisions(&self) -> bool {
+        is_filtered(self) || matches!(self.target, SortTarget::Create | SortTarget::Mod)
     }
 }
 

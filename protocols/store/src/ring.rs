@@ -89,11 +89,11 @@ impl<T> Ring<T> {
         unlisted: &[LargeRevision],
         encode: impl Fn(&Event) -> T,
     ) {
-        let mut unlisted = unlisted.iter().map(|named| named.revision).peekable();
+        let mut unlisted = unlisted.iter().peekable();
         for revision in events.chunk_by(|a, b| a.kv.mod_revision == b.kv.mod_revision) {
             let number = revision[0].kv.mod_revision;
-            while let Some(named) = unlisted.next_if(|named| *named < number) {
-                self.pass_over(named);
+            while let Some(named) = unlisted.next_if(|named| named.revision < number) {
+                self.pass_over_unlisted(named);
             }
             let bytes: usize = revision.iter().map(cost_of).sum();
             if bytes > self.limit {
@@ -104,12 +104,20 @@ impl<T> Ring<T> {
             self.bytes += bytes;
             self.revisions.push_back(revision.iter().map(|e| Entry::new(e, &encode)).collect());
         }
-        unlisted.for_each(|named| self.pass_over(named));
+        unlisted.for_each(|named| self.pass_over_unlisted(named));
         while self.bytes > self.limit {
             let oldest = self.revisions.pop_front().expect("bytes are of revisions");
             self.bytes -= cost(&oldest);
             self.first += 1;
         }
+    }
+
+    fn pass_over_unlisted(&mut self, named: &LargeRevision) {
+        if named.first.is_empty() && named.revision > self.last() {
+            self.first = named.revision;
+            self.revisions.clear();
+        }
+        self.pass_over(named.revision);
     }
 
     fn pass_over(&mut self, revision: i64) {

@@ -91,6 +91,7 @@ pub fn visit<'a, E>(
         | Action::Downgrade(_)
         | Action::Ids(_)
         | Action::HistoryId(_)
+        | Action::Shard(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
     }
@@ -151,11 +152,14 @@ fn visit_delete<'a, E>(
 
 /// True when the action can take space: it contains a put, in whichever branch.
 pub fn puts(action: &Action) -> bool {
-    let found = visit(action, &mut |touch| match touch {
-        Touch::Keys { by: By::Put, .. } => Err(()),
-        Touch::Keys { by: By::Delete | By::Range | By::Compare, .. } | Touch::LeaseKeys { .. } => {
-            Ok(())
-        }
-    });
-    found.is_err()
+    visit(action, &mut stop_at_put).is_err()
+}
+
+/// [`puts`] for a transaction that is not part of an action.
+pub(crate) fn txn_puts(txn: &Txn) -> bool {
+    visit_txn(txn, &mut stop_at_put).is_err()
+}
+
+fn stop_at_put(touch: Touch<'_>) -> Result<(), ()> {
+    if matches!(touch, Touch::Keys { by: By::Put, .. }) { Err(()) } else { Ok(()) }
 }

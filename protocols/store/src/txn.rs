@@ -190,6 +190,7 @@ impl std::fmt::Display for StoreError {
             }
             StoreError::KeyspaceRightsUsed => f.write_str(KEYSPACE_RIGHTS),
             StoreError::Ids(error) => error.fmt(f),
+            StoreError::Shard(error) => error.fmt(f),
             StoreError::IdsIssued => write!(f, "ids exist, and another layout could repeat them"),
             StoreError::IdsUsed => write!(f, "the older version cannot read this cluster's ids"),
             StoreError::ReadReplicasUsed { name } => write!(f, "keyspace {name:?} {READ_REPLICAS}"),

@@ -2,6 +2,7 @@
 //!
 //! The order of the checks matters: a request with two mistakes gets the same error as from etcd.
 
+use crate::shard::Step;
 use crate::{Action, Delete, GuardChange, KeyRange, Put, Range, Txn, TxnOp};
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -143,6 +144,7 @@ pub fn check(action: &Action, max_ops: usize) -> Result<(), ValidationError> {
         | Action::Downgrade(_)
         | Action::Ids(_)
         | Action::HistoryId(_)
+        | Action::Shard(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => Ok(()),
         Action::Guard(GuardChange::Set { lock, .. }) if lock.is_empty() => {
@@ -244,6 +246,7 @@ pub fn cost(action: &Action) -> u64 {
         Action::Txn(txn) => cost_txn(txn),
         Action::Once(once) => cost(&once.action),
         Action::LeaseGrant { .. } => 64,
+        Action::Shard(steps) => steps.iter().map(cost_step).sum(),
         Action::Delete(_)
         | Action::Compact { .. }
         | Action::LeaseRevoke { .. }
@@ -257,6 +260,19 @@ pub fn cost(action: &Action) -> u64 {
         | Action::HistoryId(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => 0,
+    }
+}
+
+/// The bytes that a step adds to a shard at most. A prepare counts for the writes that it promises.
+pub fn cost_step(step: &Step) -> u64 {
+    let of_write = |write: &TxnOp| if let TxnOp::Put(put) = write { cost_put(put) } else { 0 };
+    match step {
+        Step::Apply { txn, .. } => cost_txn(txn),
+        Step::Prepare(prepare) => prepare.part.writes.iter().map(of_write).sum(),
+        Step::Stage { transfer, .. } => {
+            transfer.arriving.iter().map(|pair| (pair.key.len() + pair.value.len()) as u64).sum()
+        }
+        Step::Decide { .. } | Step::Inquire { .. } | Step::Finish { .. } | Step::Forget { .. } => 0,
     }
 }
 

@@ -9,6 +9,7 @@ use crate::hash::Checksum;
 use crate::layout::{self, CURRENT, HISTORY, Header, Meta};
 use crate::lease::{self, Lease};
 use crate::reader::{self, RangeSize, ReadError, Reader, UpTo};
+use crate::shard::Shard;
 use crate::weight::Sum;
 use crate::{
     Alarm, Answer, Auth, GuardTable, KeyRange, Keyspaces, Members, Range, RangeAnswer, StoreError,
@@ -31,16 +32,17 @@ impl<V> Clone for View<V> {
 }
 
 #[derive(Debug)]
-struct Inner<V> {
-    engine: V,
-    meta: Meta,
-    counts: CountIndex,
-    alarms: Arc<BTreeSet<Alarm>>,
-    members: Arc<Members>,
-    keyspaces: Arc<Keyspaces>,
-    config: Option<Bytes>,
-    auth: Arc<Auth>,
-    guards: Arc<GuardTable>,
+pub(crate) struct Inner<V> {
+    pub engine: V,
+    pub meta: Meta,
+    pub counts: CountIndex,
+    pub alarms: Arc<BTreeSet<Alarm>>,
+    pub members: Arc<Members>,
+    pub keyspaces: Arc<Keyspaces>,
+    pub config: Option<Bytes>,
+    pub auth: Arc<Auth>,
+    pub guards: Arc<GuardTable>,
+    pub shard: Arc<Shard>,
 }
 
 /// The size of keys, values and headers in bytes, which is not the space on disk.
@@ -64,31 +66,13 @@ pub struct KvHash {
 }
 
 impl<V: EngineRead> View<V> {
-    #[expect(clippy::too_many_arguments, reason = "the constructor names every field once")]
-    pub(crate) fn new(
-        engine: V,
-        meta: Meta,
-        counts: CountIndex,
-        alarms: Arc<BTreeSet<Alarm>>,
-        members: Arc<Members>,
-        keyspaces: Arc<Keyspaces>,
-        config: Option<Bytes>,
-        auth: Arc<Auth>,
-        guards: Arc<GuardTable>,
-    ) -> View<V> {
-        View {
-            inner: Arc::new(Inner {
-                engine,
-                meta,
-                counts,
-                alarms,
-                members,
-                keyspaces,
-                config,
-                auth,
-                guards,
-            }),
-        }
+    pub(crate) fn new(inner: Inner<V>) -> View<V> {
+        View { inner: Arc::new(inner) }
+    }
+
+    /// The map, the locks and the decisions, if this state is a shard.
+    pub fn shard(&self) -> &Arc<Shard> {
+        &self.inner.shard
     }
 
     /// The members of the cluster.

@@ -14,6 +14,7 @@ use crate::binary::{
 };
 use crate::command_kv::{get_delete, get_put, get_txn, put_delete, put_put, put_txn};
 use bytes::{BufMut, Bytes, BytesMut};
+use quorate_store::shard::{Codec, Step};
 use quorate_store::{
     Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, IdsChange, Once, OpId, User,
 };
@@ -115,6 +116,7 @@ fn size_hint(action: &Action) -> usize {
         | Action::Downgrade(_)
         | Action::Ids(_)
         | Action::HistoryId(_)
+        | Action::Shard(_)
         | Action::Member(_) => 0,
         Action::Keyspace(_) => 128,
         Action::Guard(GuardChange::Set { prefix, lock }) => prefix.len() + lock.len(),
@@ -182,9 +184,15 @@ fn put_action(out: &mut BytesMut, action: &Action) {
         }
         Action::Ids(change) => put_ids(out, change),
         Action::HistoryId(id) => put_history_id(out, *id),
+        Action::Shard(steps) => put_steps(out, steps),
         Action::Downgrade(change) => put_downgrade(out, change.as_ref()),
         Action::Guard(change) => put_guard(out, change),
     }
+}
+
+fn put_steps(out: &mut BytesMut, steps: &Vec<Step>) {
+    out.put_u8(31);
+    put_bytes(out, &steps.encode());
 }
 
 fn put_history_id(out: &mut BytesMut, id: u64) {
@@ -300,6 +308,9 @@ fn get_action(input: &mut Bytes) -> Read<Action> {
             .map(Action::Ids)
             .ok_or(Malformed { what: "change of ids" })?,
         30 => Action::HistoryId(get_u64(input, "history id")?),
+        31 => Vec::decode(get_bytes(input, "steps")?)
+            .map(Action::Shard)
+            .ok_or(Malformed { what: "steps" })?,
         22 => Action::Once(Box::new(get_once(input)?)),
         18 => Action::Downgrade(None),
         19 => {

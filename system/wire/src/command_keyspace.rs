@@ -18,6 +18,9 @@ const CREATE_WITH_CONFLICTS: u8 = 13;
 /// The number of read replicas follows, and then the creation or the alteration that it belongs to.
 const WITH_READ_REPLICAS: u8 = 20;
 const MOVE_WITH_READ_REPLICAS: u8 = 21;
+/// The number of shards follows, and then the creation or the alteration that it belongs to.
+const WITH_SHARDS: u8 = 30;
+const RETIRE: u8 = 31;
 
 fn put_settings(out: &mut BytesMut, settings: &KeyspaceSettings) {
     let KeyspaceSettings { replicas, max_bytes, max_keys, max_leases, max_watchers, .. } = settings;
@@ -160,28 +163,41 @@ fn get_place(input: &mut Bytes) -> Read<MemberPlaceChange> {
 }
 
 pub(crate) fn put_change(out: &mut BytesMut, change: &KeyspaceChange) {
-    let read_replicas = match change {
-        KeyspaceChange::Create { settings, .. } => Some(settings.read_replicas).filter(|n| *n > 0),
-        KeyspaceChange::Alter { settings, .. } => settings.read_replicas,
-        _without_settings => None,
+    let counts = match change {
+        KeyspaceChange::Create { settings, .. } => {
+            [settings.shards, settings.read_replicas].map(|count| Some(count).filter(|n| *n > 0))
+        }
+        KeyspaceChange::Alter { settings, .. } => [settings.shards, settings.read_replicas],
+        _without_settings => [None; 2],
     };
-    if let Some(count) = read_replicas {
-        out.put_u8(WITH_READ_REPLICAS);
-        put_u64(out, count.into());
+    for (format, count) in [WITH_SHARDS, WITH_READ_REPLICAS].into_iter().zip(counts) {
+        if let Some(count) = count {
+            out.put_u8(format);
+            put_u64(out, count.into());
+        }
     }
     put_rest(out, change);
 }
 
 pub(crate) fn get_change(input: &mut Bytes) -> Read<KeyspaceChange> {
-    if input.first() != Some(&WITH_READ_REPLICAS) {
-        return get_rest(input);
-    }
-    input.advance(1);
-    let (count, mut change) = (get_u32(input, "read replicas")?, get_rest(input)?);
+    let mut count = |format, what| {
+        let is_there = input.first() == Some(&format);
+        input.advance(is_there.into());
+        is_there.then(|| get_u32(input, what)).transpose()
+    };
+    let shards = count(WITH_SHARDS, "shards")?;
+    let read_replicas = count(WITH_READ_REPLICAS, "read replicas")?;
+    let mut change = get_rest(input)?;
     match &mut change {
-        KeyspaceChange::Create { settings, .. } => settings.read_replicas = count,
-        KeyspaceChange::Alter { settings, .. } => settings.read_replicas = Some(count),
-        _without_settings => return Err(Malformed { what: "read replicas" }),
+        KeyspaceChange::Create { settings, .. } => {
+            settings.shards = shards.unwrap_or(0);
+            settings.read_replicas = read_replicas.unwrap_or(0);
+        }
+        KeyspaceChange::Alter { settings, .. } => {
+            (settings.shards, settings.read_replicas) = (shards, read_replicas);
+        }
+        _ if shards.or(read_replicas).is_some() => return Err(Malformed { what: "settings" }),
+        _without_settings => {}
     }
     Ok(change)
 }
@@ -193,7 +209,7 @@ fn put_choice(out: &mut BytesMut, format: u8, id: u64, members: &[u64]) {
     put_members(out, members);
 }
 
-/// Writes everything but the number of read replicas.
+/// Writes everything but the numbers of shards and of read replicas.
 fn put_rest(out: &mut BytesMut, change: &KeyspaceChange) {
     match change {
         KeyspaceChange::Create { name, kind, settings, members } => {
@@ -230,6 +246,10 @@ fn put_rest(out: &mut BytesMut, change: &KeyspaceChange) {
         KeyspaceChange::Leave { id, member, term } => {
             out.put_u8(8);
             [id, member, term].into_iter().for_each(|number| put_u64(out, *number));
+        }
+        KeyspaceChange::Retire { id, generation } => {
+            out.put_u8(RETIRE);
+            [id, generation].into_iter().for_each(|number| put_u64(out, *number));
         }
         KeyspaceChange::Adopt { number } => {
             out.put_u8(9);
@@ -287,6 +307,10 @@ fn get_rest(input: &mut Bytes) -> Read<KeyspaceChange> {
             id: get_u64(input, "keyspace id")?,
             member: get_u64(input, "member id")?,
             term: get_u64(input, "term")?,
+        },
+        RETIRE => KeyspaceChange::Retire {
+            id: get_u64(input, "keyspace id")?,
+            generation: get_u64(input, "generation")?,
         },
         9 => KeyspaceChange::Adopt { number: get_u64(input, "number of a choice")? },
         10 => {
@@ -346,6 +370,23 @@ mod tests {
             let payload = bytes(&change).freeze();
             assert!(payload[0] >= WITH_READ_REPLICAS && change.level() == 9);
             assert!((0..payload.len()).all(|cut| get_change(&mut payload.slice(..cut)).is_err()));
+            assert_eq!(get_change(&mut payload.clone()), Ok(change));
+        }
+    }
+
+    #[test]
+    fn changes_of_shards_have_formats_that_older_builds_refuse() {
+        for change in [
+            create(KeyspaceSettings { shards: 8, ..Default::default() }),
+            alter(KeyspaceSettingsChange {
+                shards: Some(2),
+                read_replicas: Some(0),
+                ..Default::default()
+            }),
+            KeyspaceChange::Retire { id: 7, generation: 3 },
+        ] {
+            let payload = bytes(&change).freeze();
+            assert!(payload[0] >= WITH_SHARDS && change.level() == 10);
             assert_eq!(get_change(&mut payload.clone()), Ok(change));
         }
     }

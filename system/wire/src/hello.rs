@@ -30,6 +30,8 @@ pub enum Purpose {
     Replicas,
     /// Failure detection, see [`crate::gossip`].
     Gossip,
+    /// Requests to shards, and their responses on the same connection.
+    Calls,
 }
 
 /// The first frame of a connection.
@@ -87,6 +89,7 @@ pub fn put_hello(out: &mut BytesMut, hello: &Hello) {
         Purpose::Compare => 4,
         Purpose::Replicas => 5,
         Purpose::Gossip => 6,
+        Purpose::Calls => 7,
     });
     put_bytes(out, hello.name.as_bytes());
     put_texts(out, &hello.client_urls);
@@ -130,6 +133,7 @@ pub fn get_hello(mut input: Bytes) -> Read<Hello> {
         4 => Purpose::Compare,
         5 => Purpose::Replicas,
         6 => Purpose::Gossip,
+        7 => Purpose::Calls,
         _ => return Err(Malformed { what: "purpose" }),
     };
     hello.name = get_text(&mut input, "member name")?;

@@ -61,6 +61,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             write,
             read,
             read_replicas,
+            shards,
             conflicts,
         } = *settings;
         pb::KeyspaceSettings {
@@ -73,6 +74,7 @@ impl From<&KeyspaceSettings> for pb::KeyspaceSettings {
             write,
             read,
             read_replicas,
+            shards,
             conflicts: pb::Conflicts::from(conflicts).into(),
         }
     }
@@ -90,6 +92,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             write,
             read,
             read_replicas,
+            shards,
             conflicts: _,
         } = settings;
         KeyspaceSettings {
@@ -102,6 +105,7 @@ impl From<pb::KeyspaceSettings> for KeyspaceSettings {
             write,
             read,
             read_replicas,
+            shards,
             conflicts: settings.conflicts().into(),
         }
     }
@@ -119,6 +123,7 @@ impl From<&pb::KeyspaceAlterRequest> for KeyspaceSettingsChange {
             write: request.write,
             read: request.read,
             read_replicas: request.read_replicas,
+            shards: request.shards,
         }
     }
 }

@@ -53,6 +53,7 @@ pub(super) fn action(action: &Action) -> String {
         | Action::Downgrade(_)
         | Action::Ids(_)
         | Action::HistoryId(_)
+        | Action::Shard(_)
         | Action::Once(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => format!("{action:?}"),

@@ -137,6 +137,7 @@ fn is_admitted(action: &Action) -> bool {
         | Action::Downgrade(_)
         | Action::Ids(_)
         | Action::HistoryId(_)
+        | Action::Shard(_)
         | Action::Once(_)
         | Action::Keyspace(_)
         | Action::AuditCheckpoint { .. } => true,

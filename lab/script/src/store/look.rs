@@ -75,6 +75,7 @@ fn answer(answer: &Answer) -> String {
         | Answer::Ids(_)
         | Answer::Keyspace(_)
         | Answer::HistoryId
+        | Answer::Shard(_)
         | Answer::AuditCheckpoint => String::new(),
         Answer::Authenticate { token, revision } => {
             let token = token.as_ref().map_or("no token".into(), text);

@@ -94,6 +94,7 @@ impl Catalogue {
             | KeyspaceChange::Adopt { .. }
             | KeyspaceChange::Assign { .. }
             | KeyspaceChange::Finish { .. }
+            | KeyspaceChange::Retire { .. }
             | KeyspaceChange::Member { .. } => {
                 unreachable!("nobody asks the catalogue for it")
             }

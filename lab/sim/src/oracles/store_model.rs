@@ -233,6 +233,7 @@ impl StoreModel {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::AuditCheckpoint { .. } => true,
             Action::Keyspace(KeyspaceChange::Adopt { .. }) => true,
             Action::Keyspace(change) => self.keyspaces.change(change),

@@ -181,6 +181,7 @@ impl LeaseChange {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::Once(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {}

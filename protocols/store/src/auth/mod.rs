@@ -344,6 +344,7 @@ impl Auth {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::Keyspace(_)
             | Action::Guard(_) => self.check_root(caller),
             // The password was checked. The change compares the revision of that check.

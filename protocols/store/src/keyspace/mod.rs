@@ -6,7 +6,7 @@
 //! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same catalogue.
 //!
 //! This file has the types. `kind.rs` has the kinds, `settings.rs` what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
-//! the format of a keyspace on disk, and `member_place.rs` what placement knows of a member.
+//! the format of a keyspace on disk, `shards.rs` the records of sharded keyspaces, and `member_place.rs` what placement knows of a member.
 
 mod kind;
 mod member_place;
@@ -14,12 +14,14 @@ mod moves;
 mod partitions;
 mod record;
 mod settings;
+mod shards;
 mod table;
 
 pub use kind::KeyspaceKind;
 pub use member_place::{MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange};
 pub use moves::{FormerMember, Stage};
 pub use settings::{Conflicts, EventualError, KeyspaceSettings, KeyspaceSettingsChange};
+pub use shards::split_shard_name;
 pub use table::Keyspaces;
 
 use quorate_ring::Layout;
@@ -63,6 +65,8 @@ pub struct Keyspace {
     pub assigned: Option<Layout>,
     /// The members that have finished the phase of that layout.
     pub finished: BTreeSet<u64>,
+    /// How often the number of shards was changed. It keeps a member with an old catalogue from moving keys for an old number.
+    pub generation: u64,
 }
 
 /// A change of the catalogue.
@@ -107,4 +111,7 @@ pub enum KeyspaceChange {
     /// A member of a leaderless keyspace has finished the phase of the layout `epoch`.
     #[allow(missing_docs)]
     Finish { id: u64, member: u64, epoch: u64 },
+    /// Deletes the shards above the wanted number, which are empty, if the keyspace still has this generation.
+    #[allow(missing_docs)]
+    Retire { id: u64, generation: u64 },
 }

@@ -16,9 +16,16 @@ const EVENTUAL: u8 = 3;
 const PARTITIONED: u8 = 4;
 /// The version of the records of keyspaces with read replicas: their wanted number and their ids follow, then a record of another version.
 const READ_REPLICAS: u8 = 9;
+/// The version of the records of shards: their wanted number and the generation follow, then a record of another version.
+const SHARDED: u8 = 10;
 
 pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
     let mut out = Vec::new();
+    if keyspace.is_sharded() {
+        out.put_u8(SHARDED);
+        out.put_u32(keyspace.settings.shards);
+        out.put_u64(keyspace.generation);
+    }
     if keyspace.uses_read_replicas() {
         out.put_u8(READ_REPLICAS);
         out.put_u32(keyspace.settings.read_replicas);
@@ -30,6 +37,12 @@ pub(super) fn encode(keyspace: &Keyspace) -> Vec<u8> {
 }
 
 pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
+    if let Some(mut rest) = record.strip_prefix(&[SHARDED]) {
+        let (shards, generation) = (rest.try_get_u32().ok()?, rest.try_get_u64().ok()?);
+        let mut keyspace = decode_rest(id, rest)?;
+        (keyspace.settings.shards, keyspace.generation) = (shards, generation);
+        return Some(keyspace);
+    }
     let Some(mut rest) = record.strip_prefix(&[READ_REPLICAS]) else {
         return decode_rest(id, record);
     };
@@ -40,7 +53,7 @@ pub(super) fn decode(id: u64, record: &[u8]) -> Option<Keyspace> {
     Some(keyspace)
 }
 
-/// Encodes everything but the read replicas.
+/// Encodes everything but the shards and the read replicas.
 fn encode_rest(keyspace: &Keyspace) -> Vec<u8> {
     let Keyspace { name, kind, settings, members, founders, .. } = keyspace;
     let version = match settings.level(*kind) {

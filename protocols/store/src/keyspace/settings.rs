@@ -2,6 +2,7 @@
 
 use super::{Keyspace, KeyspaceChange, KeyspaceKind, READ_REPLICA_LEVEL};
 use crate::downgrade::PLACE_LEVEL;
+use crate::shard::SHARD_LEVEL;
 use crate::{EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, StoreError};
 use std::fmt;
 
@@ -56,6 +57,8 @@ pub struct KeyspaceSettings {
     pub conflicts: Conflicts,
     /// The number of further members that keep a strong keyspace without a vote.
     pub read_replicas: u32,
+    /// The number of shards of a strong keyspace; 0 for a keyspace that is one group and cannot get shards. The limits hold for each shard.
+    pub shards: u32,
 }
 
 /// A change of [`KeyspaceSettings`]. `None` leaves a field as it is.
@@ -71,6 +74,7 @@ pub struct KeyspaceSettingsChange {
     pub write: Option<u32>,
     pub read: Option<u32>,
     pub read_replicas: Option<u32>,
+    pub shards: Option<u32>,
 }
 
 /// The changes that the catalogue refuses because of the kind of a keyspace.
@@ -125,6 +129,9 @@ impl fmt::Display for EventualError {
 impl KeyspaceSettings {
     /// The level of the first builds that have these settings for this kind.
     pub(super) fn level(&self, kind: KeyspaceKind) -> u32 {
+        if self.shards > 0 {
+            return SHARD_LEVEL;
+        }
         if self.read_replicas > 0 {
             return kind.level().max(READ_REPLICA_LEVEL);
         }
@@ -152,6 +159,7 @@ impl KeyspaceSettings {
             read: change.read.unwrap_or(self.read),
             conflicts: self.conflicts,
             read_replicas: change.read_replicas.unwrap_or(self.read_replicas),
+            shards: change.shards.unwrap_or(self.shards),
         }
     }
 }
@@ -195,6 +203,7 @@ impl Keyspace {
 
     /// Checks the settings that depend on the kind.
     pub(super) fn check_settings(&self) -> Result<(), StoreError> {
+        self.check_shards()?;
         let (kind, settings) = (self.kind, &self.settings);
         let quorums = [("write", settings.write), ("read", settings.read)];
         let of_other_kind = match kind {
@@ -237,6 +246,8 @@ impl KeyspaceChange {
     pub fn level(&self) -> u32 {
         match self {
             KeyspaceChange::Create { kind, settings, .. } => settings.level(*kind),
+            KeyspaceChange::Alter { settings, .. } if settings.shards.is_some() => SHARD_LEVEL,
+            KeyspaceChange::Retire { .. } => SHARD_LEVEL,
             KeyspaceChange::Alter { settings, .. } if settings.read_replicas.is_some() => {
                 READ_REPLICA_LEVEL
             }

@@ -2,14 +2,15 @@
 
 use super::record::{decode, encode};
 use super::{
-    DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, MAX_KEYSPACE_NAME, MAX_KEYSPACES,
-    MemberPlace, READ_REPLICA_LEVEL,
+    DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, KeyspaceSettingsChange,
+    MAX_KEYSPACE_NAME, MAX_KEYSPACES, MemberPlace, READ_REPLICA_LEVEL, split_shard_name,
 };
 use crate::applier::Applier;
 use crate::downgrade::{KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
 use crate::engine::{Engine, EngineError, EngineRead};
 use crate::layout::{self, KEYSPACE};
 use crate::reader::ReadError;
+use crate::shard::{SHARD_LEVEL, ShardError};
 use crate::{Answer, StoreError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -83,6 +84,9 @@ impl Keyspaces {
         if level < KEYSPACE_LEVEL && self.were_used() {
             return Err(StoreError::KeyspacesUsed);
         }
+        if let Some(keyspace) = self.wholes().find(|it| level < SHARD_LEVEL && it.is_sharded()) {
+            return Err(ShardError::Used(keyspace.name.clone()).into());
+        }
         if let Some(keyspace) =
             self.all().find(|it| level < READ_REPLICA_LEVEL && it.uses_read_replicas())
         {
@@ -115,13 +119,13 @@ impl Keyspaces {
                     Keyspace { name, kind, settings, members, founders, ..Keyspace::default() };
                 Ok(Changed::Keyspace(self.create(new)?))
             }
-            KeyspaceChange::Alter { id, settings } => {
-                let keyspace = self.get_mut(*id)?;
-                let settings = keyspace.settings.with(settings);
-                let altered = Keyspace { settings, ..keyspace.clone() };
-                altered.check_settings()?;
-                *keyspace = altered.clone();
-                Ok(Changed::Keyspace(altered))
+            KeyspaceChange::Alter { id, settings } => self.alter(*id, settings),
+            KeyspaceChange::Retire { id, generation } => {
+                let whole = self.get_mut(*id)?.clone();
+                if whole.generation == *generation {
+                    self.remove(*id, whole.settings.shards.max(1));
+                }
+                Ok(Changed::Keyspace(whole))
             }
             KeyspaceChange::Place { id, members } => {
                 let members = distinct(members)?;
@@ -158,9 +162,8 @@ impl Keyspaces {
                 Ok(Changed::Adopted)
             }
             KeyspaceChange::Delete { id } => {
-                let keyspace =
-                    self.all.remove(id).ok_or(StoreError::KeyspaceNotFound { id: *id })?;
-                self.names.remove(&keyspace.name);
+                let keyspace = self.get_mut(*id)?.clone();
+                self.remove(*id, 0);
                 Ok(Changed::Keyspace(keyspace))
             }
             KeyspaceChange::Member { id, change } => {
@@ -168,6 +171,32 @@ impl Keyspaces {
                 self.set_place(*id, self.member_place(*id).with(change));
                 Ok(Changed::Member(*id))
             }
+        }
+    }
+
+    /// Changes the settings of a keyspace in all its shards.
+    fn alter(&mut self, id: u64, change: &KeyspaceSettingsChange) -> Result<Changed, StoreError> {
+        let before = self.get_mut(id)?.clone();
+        let settings = before.settings.with(change);
+        let generation = before.generation + u64::from(settings.shards != before.settings.shards);
+        let altered = Keyspace { settings, generation, ..before.clone() };
+        altered.check_settings()?;
+        match (before.is_sharded(), altered.is_sharded()) {
+            (true, false) => return Err(ShardError::Count(0).into()),
+            (false, true) => return Err(ShardError::NotShardable.into()),
+            _ => {}
+        }
+        for group in self.groups(id) {
+            let shard = self.get_mut(group)?;
+            (shard.settings, shard.generation) = (altered.settings.clone(), generation);
+        }
+        Ok(Changed::Keyspace(altered))
+    }
+
+    /// Removes the shards of a keyspace from the number `first` on.
+    fn remove(&mut self, id: u64, first: u32) {
+        for group in self.groups(id).into_iter().skip(first as usize) {
+            self.all.remove(&group).map(|shard| self.names.remove(&shard.name));
         }
     }
 
@@ -189,8 +218,19 @@ impl Keyspaces {
         Ok(Changed::Keyspace(keyspace.clone()))
     }
 
-    fn create(&mut self, keyspace: Keyspace) -> Result<Keyspace, StoreError> {
-        check_name(&keyspace.name)?;
+    fn create(&mut self, mut keyspace: Keyspace) -> Result<Keyspace, StoreError> {
+        // A further shard follows the last one, and has the settings of its keyspace.
+        let whole = split_shard_name(&keyspace.name).and_then(|(name, index)| {
+            let whole = self.find(name).filter(|whole| index < whole.settings.shards)?;
+            (index > 0 && index as usize <= self.shards(whole).count()).then_some(whole)
+        });
+        match whole {
+            Some(whole) => {
+                (keyspace.kind, keyspace.generation) = (whole.kind, whole.generation);
+                keyspace.settings = whole.settings.clone();
+            }
+            None => check_name(&keyspace.name)?,
+        }
         keyspace.check_settings()?;
         if self.find(&keyspace.name).is_some() {
             return Err(StoreError::KeyspaceExists { name: keyspace.name });
@@ -285,7 +325,7 @@ impl<E: Engine> Applier<E> {
         self.forget_cluster()?;
         let mut keyspaces = Keyspaces::clone(&self.keyspaces);
         for keyspace in restored {
-            check_name(&keyspace.name)?;
+            check_name(if keyspace.is_sharded() { keyspace.shard().0 } else { &keyspace.name })?;
             let is_taken = keyspaces.get(keyspace.id).or(keyspaces.find(&keyspace.name)).is_some();
             if is_taken || keyspace.id == 0 {
                 return Err(StoreError::KeyspaceExists { name: keyspace.name }.into());
@@ -323,6 +363,7 @@ impl<E: Engine> Applier<E> {
             | KeyspaceChange::Adopt { .. }
             | KeyspaceChange::Assign { .. }
             | KeyspaceChange::Finish { .. }
+            | KeyspaceChange::Retire { .. }
             | KeyspaceChange::Delete { .. } => &[],
         };
         // Without a table, the members are those of the first configuration, which only consensus knows.
@@ -331,6 +372,12 @@ impl<E: Engine> Applier<E> {
         if let Some(id) = unknown.filter(|_| !table.is_empty()) {
             return Err(StoreError::MemberNotFound { id: *id }.into());
         }
+        let shards = match change {
+            KeyspaceChange::Alter { id, .. }
+            | KeyspaceChange::Retire { id, .. }
+            | KeyspaceChange::Delete { id } => self.keyspaces.groups(*id),
+            _one_record => Vec::new(),
+        };
         let keyspace = match Arc::make_mut(&mut self.keyspaces).change(change)? {
             Changed::Keyspace(keyspace) => keyspace,
             Changed::Member(id) => {
@@ -343,11 +390,11 @@ impl<E: Engine> Applier<E> {
                 return Ok(Answer::Keyspace(Box::default()));
             }
         };
-        let key = layout::plain(KEYSPACE, &keyspace.id.to_be_bytes());
-        let is_deletion = matches!(change, KeyspaceChange::Delete { .. });
-        let record = (!is_deletion).then(|| encode(&keyspace));
-        self.set(&key, record.as_deref())?;
-        if is_deletion {
+        for id in shards.into_iter().skip(1).chain([keyspace.id]) {
+            let record = self.keyspaces.get(id).map(encode);
+            self.set(&layout::plain(KEYSPACE, &id.to_be_bytes()), record.as_deref())?;
+        }
+        if matches!(change, KeyspaceChange::Delete { .. }) {
             self.forget_permissions(|id| id == keyspace.id)?;
         }
         let last_id = self.keyspaces.last_id.to_be_bytes();

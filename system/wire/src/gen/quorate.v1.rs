@@ -705,6 +705,10 @@ pub mod data_client {
     ///
     /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
     ///
+    /// A sharded keyspace serves every level as LEVEL_LINEARIZABLE. It has no History, and no leases. Its scans show one state for each answer, and its watches keep
+    /// the order of each key. A transaction over several shards returns no versions for its writes. Unless all its keys have one tag, a transaction must not access
+    /// a key after it has written that key.
+    ///
     /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
     ///
     /// | metadata | in | meaning |
@@ -1125,6 +1129,10 @@ pub mod data_server {
     /// | all others | unknown | no | read before you repeat a write |
     ///
     /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
+    ///
+    /// A sharded keyspace serves every level as LEVEL_LINEARIZABLE. It has no History, and no leases. Its scans show one state for each answer, and its watches keep
+    /// the order of each key. A transaction over several shards returns no versions for its writes. Unless all its keys have one tag, a transaction must not access
+    /// a key after it has written that key.
     ///
     /// A session keeps its guarantees over members, keyspaces and processes. Its token travels in metadata:
     ///
@@ -2221,6 +2229,10 @@ pub struct KeyspaceSettings {
     /// Only a STRONG keyspace has this setting.
     #[prost(uint32, tag = "10")]
     pub read_replicas: u32,
+    /// Over how many Raft groups the keys are spread, at most 64. A keyspace that was created with 0 is one group, and cannot get shards. The limits hold for
+    /// each shard. Only a STRONG keyspace without read replicas has this setting.
+    #[prost(uint32, tag = "11")]
+    pub shards: u32,
 }
 /// A keyspace to create.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2268,6 +2280,9 @@ pub struct KeyspaceAlterRequest {
     /// See KeyspaceSettings.
     #[prost(uint32, optional, tag = "10")]
     pub read_replicas: ::core::option::Option<u32>,
+    /// See KeyspaceSettings. The keys move after the answer, and KeyspaceInfo.sharding shows the progress.
+    #[prost(uint32, optional, tag = "11")]
+    pub shards: ::core::option::Option<u32>,
 }
 /// A keyspace to delete.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2365,6 +2380,53 @@ pub struct KeyspaceInfo {
     /// to Describe and List have them.
     #[prost(message, repeated, tag = "10")]
     pub permissions: ::prost::alloc::vec::Vec<KeyspacePermission>,
+    /// The shards of a keyspace that has some. "replicas" then has the members that keep any of them.
+    #[prost(message, optional, tag = "11")]
+    pub sharding: ::core::option::Option<Sharding>,
+}
+/// The shards of a keyspace, and how far the last change of their number has come.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Sharding {
+    /// The shards in their order. There are more than the settings say until the last ones are empty.
+    #[prost(message, repeated, tag = "1")]
+    pub shards: ::prost::alloc::vec::Vec<ShardInfo>,
+    /// How often the number of shards was changed.
+    #[prost(uint64, tag = "2")]
+    pub generation: u64,
+    /// True until the last change has passed all keys.
+    #[prost(bool, tag = "3")]
+    pub moving: bool,
+    /// How many keys the last change has moved.
+    #[prost(uint64, tag = "4")]
+    pub moved_keys: u64,
+    /// How many keys it has not passed yet.
+    #[prost(uint64, tag = "5")]
+    pub waiting_keys: u64,
+    /// The tags that stay in their former shards as long as they have a guard, or a key with a lease. Only users with the role root see them.
+    #[prost(bytes = "bytes", repeated, tag = "6")]
+    pub pinned_tags: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// One shard. The metadata "quorate-keyspace: NAME" reaches it with all of etcd's API.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ShardInfo {
+    /// The name of the keyspace, "#", and the number of the shard.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The id of its group.
+    #[prost(uint64, tag = "2")]
+    pub id: u64,
+    /// The members that keep it.
+    #[prost(message, repeated, tag = "3")]
+    pub replicas: ::prost::alloc::vec::Vec<KeyspaceReplica>,
+    /// The number of its keys. Not set if the shard does not answer.
+    #[prost(uint64, optional, tag = "4")]
+    pub keys: ::core::option::Option<u64>,
+    /// Bytes of keys and values, old versions included. Not set if the shard does not answer.
+    #[prost(uint64, optional, tag = "5")]
+    pub bytes: ::core::option::Option<u64>,
+    /// Its writes per second, during the last seconds.
+    #[prost(uint64, tag = "6")]
+    pub writes_per_second: u64,
 }
 /// A permission in a keyspace.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2492,6 +2554,7 @@ pub mod keyspace_client {
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
     /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called "default".
+    /// For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the shard with that number.
     /// While authentication is on, only users with the role root create, change and delete keyspaces.
     #[derive(Debug, Clone)]
     pub struct KeyspaceClient<T> {
@@ -2774,6 +2837,7 @@ pub mod keyspace_server {
         >;
     }
     /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called "default".
+    /// For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the shard with that number.
     /// While authentication is on, only users with the role root create, change and delete keyspaces.
     #[derive(Debug)]
     pub struct KeyspaceServer<T> {

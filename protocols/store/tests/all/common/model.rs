@@ -127,6 +127,7 @@ impl Model {
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
+            | Action::Shard(_)
             | Action::Keyspace(_)
             | Action::AuditCheckpoint { .. } => {
                 panic!("users and roles have a model of their own: auth.rs")

@@ -1,0 +1,242 @@
+//! Runs the transactions and reads the pages of clients.
+
+use crate::cluster::{Setback, ask_each, call_all, call_one, take};
+use crate::commit::{Attempts, Committed, Prepared};
+use crate::plan::{self, Plan};
+use crate::{Call, Cluster, Error, Lost};
+use bytes::Bytes;
+use quorate_base::mutant;
+use quorate_store::shard::{Lock, Part, Peek, Prepare, Query, Reply, ShardSet, Step, between};
+use quorate_store::{
+    Answer, Fence, KeyRange, KeyValue, OperationId, OperationRecord, Range, ShardMap, Txn, TxnOp,
+    validate,
+};
+use std::sync::Arc;
+
+/// The most bytes of a page in all shards together, unless single keys are larger.
+const PAGE_BYTES: u64 = 1 << 20;
+
+/// A transaction of a client.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Request {
+    /// The transaction, which has passed [`validate::check_txn`].
+    pub txn: Txn,
+    /// The fencing tokens of the client.
+    pub fences: Vec<Fence>,
+    /// Lets the client repeat the request.
+    pub operation: Option<OperationId>,
+}
+
+/// The result of a transaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Outcome {
+    /// The answer, which is an [`Answer::Txn`].
+    pub answer: Answer,
+    /// The revision of the shard after the transaction; 0 for a transaction over several shards.
+    pub revision: i64,
+}
+
+/// The shards of a request by this member's map and catalogue.
+struct Route {
+    map: Arc<ShardMap>,
+    shards: ShardSet,
+    /// The group of each shard in `shards`.
+    groups: Vec<u64>,
+    /// The group that has the first key, and with it the record of the operation id.
+    home: u64,
+}
+
+impl Route {
+    fn of(cluster: &impl Cluster, locks: &[Lock]) -> Result<Route, Setback> {
+        let (map, all) = (cluster.memory(|memory| memory.map().clone()), cluster.groups());
+        let mut owners = locks.iter().map(|lock| map.owners(&lock.range));
+        let first = owners.next().unwrap_or(ShardSet::of(0));
+        let shards = ShardSet(owners.fold(first.0, |all, some| all | some.0));
+        if map.epoch == 0 || !ShardSet::first(all.len() as u32).covers(shards) {
+            return Err(Setback::no_such_shard());
+        }
+        let groups = shards.iter().map(|shard| all[shard as usize]).collect();
+        Ok(Route { map, shards, groups, home: all[first.0.trailing_zeros() as usize] })
+    }
+}
+
+/// Runs a transaction. It is strictly serializable, whichever shards its keys are in.
+///
+/// # Errors
+/// See [`Error`].
+pub async fn execute(cluster: &impl Cluster, request: &Request) -> Result<Outcome, Error> {
+    let locks = Lock::of_txn(&request.txn);
+    plan::check(&request.txn, &locks)?;
+    let mut attempts = Attempts::new();
+    loop {
+        match attempt(cluster, request, &locks, &attempts).await {
+            Ok(outcome) => return Ok(outcome),
+            Err(setback) => attempts.recover(cluster, setback).await?,
+        }
+    }
+}
+
+async fn attempt(
+    cluster: &impl Cluster,
+    request: &Request,
+    locks: &[Lock],
+    attempts: &Attempts,
+) -> Result<Outcome, Setback> {
+    let route = Route::of(cluster, locks)?;
+    let reads_only = request.operation.is_none() && validate::is_read_only(&request.txn);
+    let is_alone = route.groups.len() == 1;
+    let must_be_alone = (attempts.queues() || !is_alone) && plan::reads_own_writes(&request.txn);
+    if is_alone && (must_be_alone || !attempts.queues()) {
+        return alone(cluster, request, route.home, reads_only, attempts).await;
+    }
+    if must_be_alone {
+        // All keys have one tag, and a move has taken only some of them so far.
+        return Err(Setback::Lost(Lost::NotSent(
+            "the keys are moving to another shard".to_owned(),
+        )));
+    }
+    let plan = Plan::new(&request.txn, &route.map, route.shards);
+    // Locks are slow to take and to release, which a read without conflicts can save.
+    let answer = match reads_only && !attempts.queues() {
+        true => read_twice(cluster, &plan, &route).await?,
+        false => return with_locks(cluster, request, &plan, &route, attempts).await,
+    };
+    Ok(Outcome { answer, revision: 0 })
+}
+
+/// Runs a transaction in one shard, without locks.
+async fn alone(
+    cluster: &impl Cluster,
+    request: &Request,
+    group: u64,
+    reads_only: bool,
+    attempts: &Attempts,
+) -> Result<Outcome, Setback> {
+    let Request { txn, fences, operation } = request.clone();
+    let before = attempts.later.filter(|(known, _)| *known == group).map(|(_, serial)| serial);
+    let call = match reads_only {
+        true => Call::Query(Query::Read { txn, before }),
+        false => Call::Step(Step::Apply { txn, fences, operation }),
+    };
+    match call_one(cluster, group, call).await {
+        Ok(Reply::Applied(answer, revision)) => Ok(Outcome { answer, revision }),
+        Ok(Reply::Repeated(first)) => repeated(&first, &request.txn),
+        Err(Lost::Unknown(why)) if !reads_only => Err(Setback::Final(Error::Unknown(why))),
+        other => Err(Setback::of(group, other)),
+    }
+}
+
+fn repeated(first: &OperationRecord, txn: &Txn) -> Result<Outcome, Setback> {
+    let answer = first.answer(txn).map_err(|error| Setback::Final(Error::Refused(error)))?;
+    Ok(Outcome { answer, revision: first.revision })
+}
+
+/// Reads all shards, and then checks that no key has changed. Between the two rounds, all keys had these values at once.
+async fn read_twice(
+    cluster: &impl Cluster,
+    plan: &Plan<'_>,
+    route: &Route,
+) -> Result<Answer, Setback> {
+    let parts = || route.groups.iter().copied().zip(plan.parts.iter().cloned());
+    let collect = parts().map(|(group, part)| (group, Call::Query(Query::Collect(part)))).collect();
+    let votes = call_all(cluster, collect, take!(Reply::Vote(vote) => *vote)).await?;
+    if !mutant!(SHARD_967_READ_NOT_VALIDATED) {
+        let validate = |((group, part), revision): ((u64, Part), i64)| {
+            (group, Call::Query(Query::Validate { part, revision }))
+        };
+        let validate = parts().zip(votes.iter().map(|vote| vote.revision)).map(validate).collect();
+        call_all(cluster, validate, take!(Reply::Done => ())).await?;
+    }
+    Ok(plan.decide(&votes).map_err(|error| Setback::Final(Error::Refused(error)))?.0)
+}
+
+async fn with_locks(
+    cluster: &impl Cluster,
+    request: &Request,
+    plan: &Plan<'_>,
+    route: &Route,
+    attempts: &Attempts,
+) -> Result<Outcome, Setback> {
+    let prepare = |part: &Part| Prepare {
+        part: part.clone(),
+        fences: request.fences.clone(),
+        ..Prepare::default()
+    };
+    let prepares = route.groups.iter().copied().zip(plan.parts.iter().map(prepare)).collect();
+    let prepared = Prepared::new(cluster, attempts, route.home, prepares).await?;
+    let decided = plan.decide(&prepared.votes).map_err(Error::Refused);
+    let (answer, chosen) =
+        decided.map_err(|error| prepared.abort(cluster, Setback::Final(error)))?;
+    // Also a transaction without writes commits: that proves that it had all its locks at once.
+    let changed = chosen.iter().flatten().any(|is_chosen| *is_chosen);
+    let record = request.operation.map(|id| OperationRecord::new(id, &answer, 0, changed));
+    match prepared.commit(cluster, chosen, record).await {
+        Ok(Committed::Now(revision)) => Ok(Outcome { answer, revision }),
+        Ok(Committed::Earlier(first)) => repeated(&first, &request.txn),
+        Err(Setback::Final(Error::Unknown(why))) if record.is_none() && !changed => {
+            Err(Setback::Lost(Lost::Unknown(why)))
+        }
+        Err(setback) => Err(setback),
+    }
+}
+
+/// Asks these groups where a page of a range ends, which has at most `keys` keys in each of them. Returns the range of the page, and the pinned tags.
+pub(crate) async fn peek(
+    cluster: &impl Cluster,
+    groups: &[u64],
+    range: &KeyRange,
+    keys: u64,
+    lists_pinned: bool,
+) -> Result<(KeyRange, Vec<Bytes>), Setback> {
+    let bytes = PAGE_BYTES / groups.len().max(1) as u64;
+    let query = Query::Peek { range: range.clone(), keys, bytes, lists_pinned };
+    let peeks = call_all(cluster, ask_each(groups, &query), take!(Reply::Peek(it) => it)).await?;
+    let page = match peeks.iter().filter_map(|peek| peek.end.clone()).min() {
+        Some(end) => between(range.key.clone(), Some(end)),
+        None => range.clone(),
+    };
+    Ok((page, peeks.into_iter().flat_map(|Peek { pinned, .. }| pinned).collect()))
+}
+
+/// Reads at most `limit` first keys of a range, as they are at one moment. Also returns the first key of the rest, if keys may follow. A page can be empty
+/// although keys follow.
+///
+/// # Errors
+/// As [`execute`].
+pub async fn page(
+    cluster: &impl Cluster,
+    range: &KeyRange,
+    limit: u64,
+    keys_only: bool,
+) -> Result<(Vec<KeyValue>, Option<Bytes>), Error> {
+    // The read gets an end, so that it conflicts only with writes of its own keys.
+    let (mut attempts, locks) = (Attempts::new(), [Lock::shared(range.clone())]);
+    let keys = loop {
+        let peeked = match Route::of(cluster, &locks) {
+            Ok(Route { groups, .. }) => {
+                let each = (2 * limit).div_ceil(groups.len() as u64) + 8;
+                peek(cluster, &groups, range, each.min(limit), false).await
+            }
+            Err(setback) => Err(setback),
+        };
+        match peeked {
+            Ok((keys, _)) => break keys,
+            Err(setback) => attempts.recover(cluster, setback).await?,
+        }
+    };
+    let read = Range { range: keys.clone(), limit: limit as i64, keys_only, ..Range::default() };
+    let txn = Txn { success: vec![TxnOp::Range(read)], ..Txn::default() };
+    let Outcome { answer, .. } = execute(cluster, &Request { txn, ..Request::default() }).await?;
+    let found = match answer {
+        Answer::Txn { mut answers, .. } => answers.pop(),
+        _ => None,
+    };
+    let Some(Answer::Range(found)) = found else {
+        return Err(Error::Unavailable("a shard has answered another question".to_owned()));
+    };
+    let rest = match found.kvs.last().filter(|_| found.more) {
+        Some(last) => KeyRange::single(last.key.clone()).upper_bound(),
+        None => (keys != *range).then_some(keys.end),
+    };
+    Ok((found.kvs, rest))
+}
