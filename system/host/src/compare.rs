@@ -148,7 +148,7 @@ impl Host {
         told
     }
 
-    fn peer(&self, member: MemberInfo) -> Peer {
+    pub(crate) fn peer(&self, member: MemberInfo) -> Peer {
         let route = self.member.routes.iter().find(|(name, _)| *name == member.name);
         let addresses = match route {
             Some((_, address)) => vec![address.clone()],

@@ -49,6 +49,8 @@ pub struct Group {
     pub fingerprints: Arc<Mutex<Fingerprints>>,
     /// The revision of the newest view.
     pub revision: watch::Sender<i64>,
+    /// Signals each new view of a shard.
+    pub shard_changes: watch::Sender<()>,
     /// The revision up to which compaction has removed old versions.
     pub swept: watch::Sender<i64>,
     /// The state is durable up to this log index.
@@ -189,6 +191,7 @@ impl OpenState {
             feed: Arc::new(EventBuffer::new(view.revision())),
             fingerprints: Arc::new(Mutex::new(fingerprints)),
             revision: watch::Sender::new(view.revision()),
+            shard_changes: watch::Sender::new(()),
             swept: watch::Sender::new(view.swept()),
             synced: AtomicU64::new(0),
             generations: Mutex::new(generations),

@@ -43,6 +43,19 @@ impl Host {
         self.group.id
     }
 
+    /// The id to which permissions for these keys belong: that of the group, or that of the first shard of a sharded keyspace.
+    pub fn keyspace_id(&self) -> u64 {
+        match self.group.id {
+            GroupId(0) => 0,
+            GroupId(id) => self.catalogue().keyspaces().whole(id).map_or(id, |whole| whole.id),
+        }
+    }
+
+    /// Signals each new view, if this group is a shard.
+    pub fn shard_changes(&self) -> watch::Receiver<()> {
+        self.group.shard_changes.subscribe()
+    }
+
     /// The name of the keyspace; empty if it was deleted.
     pub fn keyspace_name(&self) -> String {
         if self.group.id == GroupId(0) {

@@ -78,6 +78,7 @@ pub use group::MAX_PENDING;
 pub use options::APPEND_BYTES;
 pub use options::{HostOptions, MemberInfo, cluster_id, member_id};
 pub use peers::PeerTls;
+pub use peers::calls::{CallError, IncomingCall, MAX_CALL_BYTES};
 pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
 pub use replicas::Replication;

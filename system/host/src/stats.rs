@@ -215,6 +215,7 @@ impl Stats {
             | Answer::Auth
             | Answer::Authenticate { .. }
             | Answer::HistoryId
+            | Answer::Shard(_)
             | Answer::AuditCheckpoint
             | Answer::Downgrade
             | Answer::Ids(_)

@@ -249,6 +249,7 @@ impl TxnHeaders {
             | Answer::Ids(_)
             | Answer::Keyspace(_)
             | Answer::HistoryId
+            | Answer::Shard(_)
             | Answer::AuditCheckpoint => unreachable!("a transaction holds no such operation"),
         };
         pb::ResponseOp { response: Some(response) }
@@ -275,6 +276,7 @@ fn changes(answer: &Answer) -> bool {
         | Answer::Ids(_)
         | Answer::Keyspace(_)
         | Answer::HistoryId
+        | Answer::Shard(_)
         | Answer::AuditCheckpoint => false,
     }
 }

@@ -387,6 +387,7 @@ pub fn refused(error: &StoreError) -> Status {
         StoreError::StillRemoves { .. } => Status::unavailable(format!("quorate: {error}")),
         StoreError::OperationForgotten => Status::unknown(format!("quorate: {error}")),
         StoreError::Ids(error) => no_ids(error),
+        StoreError::Shard(error) => crate::shards::refused(error),
         StoreError::KeyspacesUsed
         | StoreError::IdsIssued
         | StoreError::IdsUsed

@@ -8,6 +8,7 @@
 //!   share is in [`service`], their errors are in [`errors`], and
 //!   [`convert`] turns messages into the store's types.
 //! - [`keyspace`] finds the services of the keyspace that a call names.
+//! - [`shards`] serves keyspaces that are spread over several groups.
 //! - [`large`] reads and sends responses that are too large to be in memory many times.
 //!
 //! Beside them, [`member`] watches over the condition of this member, and [`audit`], [`metrics`] and [`trace`] record what
@@ -45,6 +46,7 @@ mod serve_error;
 mod service;
 mod services;
 mod session;
+mod shards;
 mod streams;
 mod tls_settings;
 mod trace;

@@ -4,6 +4,7 @@ use crate::access::caller;
 use crate::keyspace::{Destination, Keyspaces, Target};
 use crate::services::Services;
 use crate::{errors, session};
+use quorate_wire::etcd::etcdserverpb::kv_server::KvServer;
 use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::{SESSION_METADATA, failure};
 use std::convert::Infallible;
@@ -69,6 +70,17 @@ impl Router {
                 let data = data.serving(request.extensions().get());
                 let mut data = DataServer::new(data).max_decoding_message_size(max_message_bytes);
                 let answered = data.call(request).await;
+                answered.unwrap_or_else(|never: Infallible| match never {})
+            }
+            Target::Sharded(whole, limit) => {
+                let answered = match request.uri().path().starts_with("/quorate.v1.Data/") {
+                    true => {
+                        DataServer::new(whole).max_decoding_message_size(limit).call(request).await
+                    }
+                    false => {
+                        KvServer::new(whole).max_decoding_message_size(limit).call(request).await
+                    }
+                };
                 answered.unwrap_or_else(|never: Infallible| match never {})
             }
             Target::There(mut keeper) => {

@@ -10,16 +10,21 @@ use crate::large::background_reads::BackgroundReads;
 use crate::large::budget::Budget;
 use crate::member::space::Space;
 use crate::redis::strong;
+use crate::shards::await_release;
 use crate::trace;
 use quorate_host::stats::Counter;
 use quorate_host::{Host, View};
-use quorate_store::{Action, Caller, Outcome};
+use quorate_store::shard::ShardError;
+use quorate_store::{Action, Caller, Outcome, StoreError};
 use quorate_wire::etcd::etcdserverpb as pb;
 use std::sync::Arc;
 use tonic::Status;
 
 /// A member takes no writes while more committed entries than this wait to be applied (contract item 35).
 pub const MAX_APPLY_LAG: u64 = 5_000;
+
+/// How long a request to one shard waits for the transactions that hold its keys.
+const LOCK_PATIENCE: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// The limits of this member's API; see `quorate serve --help` for the flags.
 #[derive(Clone, Debug)]
@@ -92,6 +97,8 @@ pub struct Service {
     pub consul: Arc<crate::consul::Shared>,
     /// This member's generator of unique ids.
     pub ids: Arc<crate::ids::Shared>,
+    /// The maps and the waiting steps of sharded keyspaces.
+    pub shards: Arc<crate::shards::Shared>,
 }
 
 impl Service {
@@ -125,6 +132,7 @@ impl Service {
             streams: Arc::default(),
             consul: Arc::default(),
             ids: Arc::default(),
+            shards: Arc::default(),
             redis: strong::Shared::default(),
         }))
     }
@@ -154,6 +162,7 @@ impl Service {
             discovery: self.discovery.clone(),
             consul: self.consul.clone(),
             ids: self.ids.clone(),
+            shards: self.shards.clone(),
             redis: strong::Shared::default(),
         })
     }
@@ -224,6 +233,13 @@ impl Service {
     pub async fn linearizable(&self) -> Result<Arc<View>, Status> {
         let _span = trace::child("read index");
         self.host.read_index().await.map_err(|failure| errors::failed(&failure))?;
+        let view = self.host.view();
+        let Some(last) = view.shard().intents.last().map(|intent| intent.holder.serial) else {
+            return Ok(view);
+        };
+        // A read of a shard is refused while a transaction holds its keys. Most transactions end within milliseconds.
+        let have_ended = |view: &View| view.intents().all(|intent| intent.holder.serial > last);
+        await_release(&self.host, LOCK_PATIENCE, have_ended).await;
         Ok(self.host.view())
     }
 
@@ -236,8 +252,7 @@ impl Service {
         self.space.check_quota(&action).await?;
         self.space.check_room(&action).await?;
         let mut span = trace::child("log and apply");
-        let proposal = self.host.propose(caller, action, self.limits.max_request_bytes);
-        match proposal.await {
+        match self.propose(caller, action).await {
             Ok(outcome) => {
                 if let Some(span) = &mut span {
                     span.attribute("quorate.revision", trace::Value::Number(outcome.revision));
@@ -246,6 +261,26 @@ impl Service {
             }
             Err(failure) => Err(errors::failed(&failure)),
         }
+    }
+
+    /// Proposes an action. In a shard it proposes again while transactions hold the keys, for a limited time.
+    async fn propose(
+        &self,
+        caller: Caller,
+        action: Action,
+    ) -> Result<Outcome, quorate_host::Failure> {
+        let (limit, begun) = (self.limits.max_request_bytes, std::time::Instant::now());
+        while self.view().shard().has_map() && begun.elapsed() < LOCK_PATIENCE {
+            let outcome = self.host.propose(caller.clone(), action.clone(), limit).await?;
+            let Err(StoreError::Shard(ShardError::Locked(holder))) = outcome.result else {
+                return Ok(outcome);
+            };
+            await_release(&self.host, LOCK_PATIENCE, |view| {
+                view.shard().intent(holder.id).is_none()
+            })
+            .await;
+        }
+        self.host.propose(caller, action, limit).await
     }
 
     fn check_load(&self) -> Result<(), Status> {

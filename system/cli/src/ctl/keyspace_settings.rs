@@ -14,6 +14,9 @@ pub struct Settings {
     /// How many further members have a copy of a strong keyspace without a vote, for local and sequential reads
     #[arg(long, value_name = "REPLICAS")]
     read_replicas: Option<u32>,
+    /// Over how many Raft groups a strong keyspace spreads its keys, 1 to 64. The limits then hold for each shard [default: one group, for ever]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(quorate_store::shard::MAX_SHARDS)))]
+    shards: Option<u32>,
     /// Most bytes of keys and values, old versions included (512M, 4G)
     #[arg(long, value_parser = bytes)]
     max_bytes: Option<u64>,
@@ -55,6 +58,7 @@ impl Settings {
             read: self.read.unwrap_or_default(),
             conflicts: conflicts.into(),
             read_replicas: self.read_replicas.unwrap_or_default(),
+            shards: self.shards.unwrap_or_default(),
         }
     }
 
@@ -70,6 +74,7 @@ impl Settings {
             write,
             read,
             read_replicas,
+            shards,
         } = self;
         KeyspaceAlterRequest {
             name,
@@ -82,6 +87,7 @@ impl Settings {
             write,
             read,
             read_replicas,
+            shards,
         }
     }
 }

@@ -38,6 +38,8 @@ pub struct Services {
     pub catalogue: Arc<CatalogueSignal>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<crate::replicas::Replicas>,
+    /// The requests between members.
+    pub calls: Arc<crate::peers::calls::Calls>,
     /// Simple tokens of users who logged in.
     pub tokens: Arc<crate::Tokens>,
     /// Applied checkpoints of the members' audit logs.
@@ -227,7 +229,11 @@ impl GroupApplier {
         let wakes_watchers = watched(&self.group.view.load()) != watched(&view);
         let has_catalogue_changed =
             !Arc::ptr_eq(self.group.view.load().keyspaces(), view.keyspaces());
+        let is_shard = view.shard().has_map() || self.group.view.load().shard() != view.shard();
         self.group.view.store(Arc::new(view));
+        if is_shard {
+            self.group.shard_changes.send_replace(());
+        }
         if has_catalogue_changed {
             self.services.catalogue.changed();
         }

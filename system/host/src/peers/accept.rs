@@ -63,6 +63,8 @@ pub struct Acceptor {
     pub groups: Arc<Groups>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<replicas::Replicas>,
+    /// Passes the requests of peers to the server.
+    pub calls: Arc<super::calls::Calls>,
     /// The queue of the task that gossips.
     pub gossip: mpsc::Sender<(NodeId, quorate_swim::Message)>,
     /// The counters of received bytes.
@@ -149,6 +151,7 @@ impl Acceptor {
             Answer::Welcome { .. } => match hello.purpose {
                 Purpose::Probe | Purpose::Learn => Ok(()),
                 Purpose::Compare => compare::answer(&self.responder, stream, buffer).await,
+                Purpose::Calls => Err(self.calls.answer(stream, buffer).await),
                 Purpose::Bulk => self.receive_messages(hello.from, stream, buffer).await,
                 Purpose::Replicas => self.receive_for_replicas(hello.from, stream, buffer).await,
                 Purpose::Gossip => self.receive_gossip(hello.from, stream, buffer).await,

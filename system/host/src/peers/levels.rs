@@ -26,7 +26,8 @@ use std::sync::Mutex;
 /// checkpoints of audit logs. 3: downgrades. 4: keyspaces. 5: rights on keyspaces, zones and
 /// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
 /// 8: unique ids. 9: causal keyspaces, history ids; read replicas and operation ids in strong keyspaces.
-pub const LEVEL: u32 = 9;
+/// 10: sharded keyspaces.
+pub const LEVEL: u32 = 10;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.
 pub const COMPARES_KEYSPACES: u32 = 5;
@@ -66,6 +67,7 @@ pub fn needed(caller: &Caller, action: &Action) -> u32 {
         Action::Downgrade(_) => 3,
         Action::Ids(_) => IDS_LEVEL,
         Action::HistoryId(_) => HISTORY_ID_LEVEL,
+        Action::Shard(_) => quorate_store::shard::SHARD_LEVEL,
         Action::Once(_) => Once::LEVEL,
         Action::Keyspace(change) => change.level(),
     };

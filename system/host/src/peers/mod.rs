@@ -5,6 +5,7 @@
 
 mod accept;
 mod admit;
+pub mod calls;
 mod compare;
 mod discover;
 mod known_peers;

@@ -19,9 +19,9 @@ use crate::keyspace::Destination;
 use crate::keyspace::forward::FORWARDED;
 use crate::service::Service;
 use bytes::Bytes;
-use quorate_host::{GroupId, View};
+use quorate_host::View;
 use quorate_store::touch::{Right, Span, Touch};
-use quorate_store::{Auth, Caller, DEFAULT_KEYSPACE, StoreError, User};
+use quorate_store::{Auth, Caller, DEFAULT_KEYSPACE, KeyRange, StoreError, User};
 use quorate_wire::KEYSPACE_METADATA;
 use quorate_wire::etcd::rpcs::Rpc;
 use std::time::{Duration, Instant};
@@ -172,6 +172,15 @@ impl Service {
     /// # Errors
     /// Why not, in etcd's words.
     pub fn may_read(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
+        self.may_follow(known, view, span)?;
+        readable_in_shard(view, span)
+    }
+
+    /// Whether the caller may learn of the changes of keys. The locks of a shard do not matter for that.
+    ///
+    /// # Errors
+    /// Why not, in etcd's words.
+    pub fn may_follow(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
         audit::note_span(span, Right::Read);
         self.may_touch(known, view, span, Right::Read)
     }
@@ -197,18 +206,18 @@ impl Service {
         span: Span<'_>,
         right: Right,
     ) -> Result<(), Status> {
-        let GroupId(keyspace) = self.host.group();
+        let keyspace = self.host.keyspace_id();
         self.may(known, view, |auth, caller| {
             auth.check_range_in(caller, keyspace, span, right).map_err(errors::unauthorized)
         })
     }
 
-    /// Whether the caller has a right on keys of an eventual keyspace, whose replicas do not know the users. Call it on the service of the default
+    /// Whether the caller has a right on keys of a keyspace that is not one group: an eventual, a causal or a sharded one. Call it on the service of the default
     /// keyspace.
     ///
     /// # Errors
     /// Why not, in etcd's words.
-    pub fn may_touch_eventual(
+    pub fn may_touch_in(
         &self,
         known: &Known,
         keyspace: u64,
@@ -250,13 +259,17 @@ impl Service {
         view: &View,
         txn: &quorate_store::Txn,
     ) -> Result<(), Status> {
-        let GroupId(keyspace) = self.host.group();
+        let keyspace = self.host.keyspace_id();
         self.may(known, view, |auth, caller| {
             let keys = |lease| view.lease_keys(lease);
             quorate_store::touch::visit_txn(txn, &mut |touch: Touch<'_>| {
                 auth.judge_touch_in(caller, keyspace, touch, &keys)
             })
             .map_err(crate::errors::unreadable)
+        })?;
+        quorate_store::touch::visit_txn(txn, &mut |touch| match touch {
+            Touch::Keys { span, .. } => readable_in_shard(view, span),
+            Touch::LeaseKeys { .. } => Ok(()),
         })
     }
 
@@ -271,7 +284,7 @@ impl Service {
         lease: i64,
         right: Right,
     ) -> Result<(), Status> {
-        let GroupId(keyspace) = self.host.group();
+        let keyspace = self.host.keyspace_id();
         self.may(known, view, |auth, caller| {
             auth.check_named(caller).map_err(errors::unauthorized)?;
             if auth.check_root(caller).is_ok() {
@@ -309,13 +322,22 @@ impl Service {
         } else if known.pinned && caller.auth_revision != auth.revision() {
             return Err(errors::auth_old_revision());
         }
-        let GroupId(keyspace) = self.host.group();
+        let keyspace = self.host.keyspace_id();
         if keyspace != 0 {
             // A stream without keys, such as one that renews an empty lease, needs a right in the keyspace too.
             auth.check_keyspace(&caller, keyspace).map_err(errors::unauthorized)?;
         }
         check(&auth, &caller)
     }
+}
+
+/// Refuses keys that a shard does not own, or that a transaction is about to change.
+fn readable_in_shard(view: &View, span: Span<'_>) -> Result<(), Status> {
+    if !view.shard().has_map() {
+        return Ok(());
+    }
+    let (key, end) = (Bytes::copy_from_slice(span.key), Bytes::copy_from_slice(span.end));
+    view.shard().admit_read(&KeyRange { key, end }).map_err(|error| crate::shards::refused(&error))
 }
 
 /// Identifies the caller of a request, checks its rights, and passes the request to its service with `next`. Records

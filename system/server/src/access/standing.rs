@@ -69,7 +69,22 @@ impl StreamAuthorization {
         span: Span<'_>,
     ) -> Result<(), Status> {
         self.confirm(service, view)?;
-        service.may_read(&self.known, view, span)
+        service.may_follow(&self.known, view, span)
+    }
+
+    /// Does the same for a keyspace that is not one group. `service` is that of the default keyspace.
+    ///
+    /// # Errors
+    /// Why not, in etcd's words.
+    pub fn may_read_in(
+        &mut self,
+        service: &Service,
+        keyspace: u64,
+        span: Span<'_>,
+    ) -> Result<(), Status> {
+        service.check_confirmed()?;
+        self.confirm(service, &service.view())?;
+        service.may_touch_in(&self.known, keyspace, span, Right::Read)
     }
 
     /// Checks that the caller may currently write these keys.

@@ -75,6 +75,15 @@ impl Service {
         if is_usable { Ok(users) } else { Err(errors::users_outdated(self.limits.users_max_age)) }
     }
 
+    /// Checks that this member's users and roles are new enough for other keyspaces than the default one.
+    ///
+    /// # Errors
+    /// As [`Service::confirmed_users`].
+    pub fn check_confirmed(&self) -> Result<(), Status> {
+        let is_usable = self.is_confirmed(self.host.catalogue().auth());
+        if is_usable { Ok(()) } else { Err(errors::users_outdated(self.limits.users_max_age)) }
+    }
+
     /// Whether these users and roles are new enough for other keyspaces. A cluster without users needs no
     /// confirmation.
     fn is_confirmed(&self, users: &Auth) -> bool {
@@ -113,7 +122,7 @@ impl Service {
     /// # Errors
     /// Why the caller may not write this, in etcd's words.
     pub async fn check_write(&self, caller: &Caller, action: &Action) -> Result<(), Status> {
-        let GroupId(keyspace) = self.host.group();
+        let keyspace = self.host.keyspace_id();
         let mut view = self.view();
         if keyspace == 0 || !self.confirmed_users(&view)?.enabled() {
             return Ok(());

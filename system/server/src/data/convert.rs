@@ -117,7 +117,8 @@ pub fn operation(operation: pb::Operation) -> Result<TxnOp, Status> {
     if own_terms { Err(errors::terms_of_operation()) } else { Ok(operation) }
 }
 
-fn read(key: Bytes) -> TxnOp {
+/// Reads one key.
+pub fn read(key: Bytes) -> TxnOp {
     TxnOp::Range(Range { range: KeyRange::single(key), ..Range::default() })
 }
 

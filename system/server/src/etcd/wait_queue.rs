@@ -190,6 +190,7 @@ pub async fn run(service: &Service, caller: &Caller, txn: Txn) -> Result<TxnOutc
                 | Answer::Ids(_)
                 | Answer::Keyspace(_)
                 | Answer::HistoryId
+                | Answer::Shard(_)
                 | Answer::AuditCheckpoint => None,
             });
             Ok(TxnOutcome { succeeded, ranges: pairs.collect(), revision })

@@ -1,20 +1,21 @@
 //! `quorate.v1.Keyspace`: creates, changes, deletes and describes keyspaces.
 
+use super::create::{check_read_replicas, create, replicas, replicate};
 use super::forward::{FORWARDED, Keeper, Members};
 use super::permissions::permissions;
-use super::placement::{self, REPLICAS};
+use super::placement;
 use crate::access::caller::Known;
 use crate::access::leader_watch;
 use crate::errors;
-use crate::errors::{settled, unknown_keyspace};
+use crate::errors::unknown_keyspace;
 use crate::service::Service;
+use crate::shards::Whole;
 use quorate_base::NodeId;
-use quorate_host::eventual::MAX_REPLICAS;
 use quorate_host::{GroupId, View};
 use quorate_node::placement::Placement;
 use quorate_store::{
-    Action, Answer, Caller, DEFAULT_KEYSPACE, Keyspace, KeyspaceChange, KeyspaceKind,
-    KeyspaceSettings, KeyspaceSettingsChange, MemberPlace, PARTITION_LEVEL, StoreError,
+    DEFAULT_KEYSPACE, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettingsChange,
+    PARTITION_LEVEL, StoreError,
 };
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::keyspace_client::KeyspaceClient;
@@ -23,17 +24,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::{Request, Response, Status};
 
-/// How long a creation waits until the keyspace can be used.
-const PATIENCE: Duration = Duration::from_secs(5);
-
-/// How long a creation waits until a leaderless keyspace is spread over all members, or a strong one has its read replicas.
-const SPREAD_PATIENCE: Duration = Duration::from_secs(2);
-
 /// How long a description waits for the sizes of all replicas of an eventual keyspace.
 const SIZE_PATIENCE: Duration = Duration::from_secs(1);
-
-/// The pause between two questions to the replicas of a new eventual keyspace. Members that have not opened it do not answer.
-const ASK_AGAIN: Duration = Duration::from_millis(50);
 
 /// The service.
 pub struct KeyspaceService {
@@ -56,6 +48,7 @@ impl KeyspaceService {
     ) -> Result<Option<KeyspaceClient<Keeper>>, Status> {
         let is_here = keyspace.id == 0
             || keyspace.kind.is_leaderless()
+            || keyspace.is_sharded()
             || self.service.host.keyspace(GroupId(keyspace.id)).is_some();
         let known = Known::of(request);
         let is_forwarded = request.metadata().contains_key(FORWARDED);
@@ -130,6 +123,7 @@ impl KeyspaceService {
             keys: view.as_ref().map(|view| view.keys()),
             bytes: view.as_ref().map(|view| view.size().total),
             permissions: Vec::new(),
+            sharding: None,
             shortage: match keyspace.id {
                 0 => String::new(),
                 _ => placement.shortage(keyspace).unwrap_or_default(),
@@ -137,13 +131,18 @@ impl KeyspaceService {
         }
     }
 
-    /// The description with the size of an eventual keyspace, if all its members tell theirs in time.
+    /// The description with the shards of a sharded keyspace, or with the size of an eventual one if all its members tell theirs in time.
     async fn sized_info(
         &self,
         keyspace: &Keyspace,
         placement: &Placement,
         begun: Instant,
     ) -> pb::KeyspaceInfo {
+        if keyspace.is_sharded() {
+            let whole = Whole { service: self.service.clone(), id: keyspace.id };
+            let (view, describe) = (self.service.view(), |shard: &_| self.info(shard, placement));
+            return whole.describe(view.keyspaces(), keyspace, describe).await;
+        }
         let mut info = self.info(keyspace, placement);
         let Some(eventual) = self.service.host.eventual(GroupId(keyspace.id)) else { return info };
         let up = placement::connected(&self.service);
@@ -160,6 +159,14 @@ impl KeyspaceService {
         info
     }
 
+    /// A description without the parts of keys that the caller may not be allowed to read.
+    fn shown_to(&self, known: &Known, mut info: pb::KeyspaceInfo) -> pb::KeyspaceInfo {
+        if self.service.may_manage(known, &self.service.view()).is_err() {
+            info.sharding.iter_mut().for_each(|sharding| sharding.pinned_tags.clear());
+        }
+        info
+    }
+
     /// The default keyspace, which the catalogue does not contain.
     fn default_keyspace(&self) -> Keyspace {
         let members = self.service.host.members().iter().map(|member| member.id.0).collect();
@@ -170,137 +177,9 @@ impl KeyspaceService {
         if name == DEFAULT_KEYSPACE {
             return Ok(self.default_keyspace());
         }
-        view.keyspaces().find(name).cloned().ok_or_else(|| unknown_keyspace(name))
+        let whole = view.keyspaces().find(name).filter(|found| found.shard().1 == 0);
+        whole.cloned().ok_or_else(|| unknown_keyspace(name))
     }
-}
-
-/// Creates a keyspace, and waits until it can be used.
-///
-/// # Errors
-/// The reason for which it is not created or has no leader yet.
-pub async fn create(
-    service: &Service,
-    caller: Caller,
-    name: String,
-    kind: KeyspaceKind,
-    settings: KeyspaceSettings,
-) -> Result<Keyspace, Status> {
-    let placement = placement::current(service, Placement::default());
-    let replicas = replicas(&placement, kind, settings.replicas)?;
-    check_read_replicas(&placement, kind, replicas as u32, settings.read_replicas)?;
-    let settings = KeyspaceSettings { replicas: replicas as u32, ..settings };
-    let members = placement.founders(&name, replicas, &placement::connected(service));
-    let change = KeyspaceChange::Create { name, kind, settings, members };
-    let created = replicate(service, caller.clone(), change).await?;
-    if kind.is_leaderless() {
-        await_replicas(service, &created).await?;
-        // Spreads the keyspace while it is empty. It can be used meanwhile, and the leader of group 0 repeats a move that fails here.
-        let spread = placement.change(&created, &placement::connected(service));
-        if let Some(spread) = spread.filter(|_| service.host.level() >= PARTITION_LEVEL)
-            && replicate(service, caller, spread).await.is_ok()
-        {
-            await_move(service, created.id, SPREAD_PATIENCE).await;
-        }
-    } else if !await_move(service, created.id, PATIENCE).await {
-        return Err(Status::unavailable(
-            "quorate: the keyspace is created, but has no leader yet: too few of its members answer",
-        ));
-    } else if created.settings.read_replicas > 0 {
-        // Only voters found a group. The leader of group 0 repeats a move that fails here.
-        let founded = service.view().keyspaces().get(created.id).cloned();
-        let join = founded.and_then(|it| placement.change(&it, &placement::connected(service)));
-        if let Some(join) = join
-            && replicate(service, caller, join).await.is_ok()
-        {
-            await_move(service, created.id, SPREAD_PATIENCE).await;
-        }
-    }
-    let view = service.view();
-    Ok(view.keyspaces().get(created.id).cloned().unwrap_or(created))
-}
-
-async fn replicate(
-    service: &Service,
-    caller: Caller,
-    change: KeyspaceChange,
-) -> Result<Keyspace, Status> {
-    let outcome = service.write(caller, Action::Keyspace(change)).await?;
-    if outcome.result == Err(StoreError::NoSpace) {
-        return Err(Status::resource_exhausted(
-            "quorate: no keyspace is created while the NOSPACE alarm of the default keyspace is on: delete keys there and compact, or free the disk, then clear the alarm (quorate alarm disarm)",
-        ));
-    }
-    match settled(outcome)? {
-        (Answer::Keyspace(keyspace), _) => Ok(*keyspace),
-        (other, _) => Err(Status::internal(format!("a keyspace answered {other:?}"))),
-    }
-}
-
-/// Checks a number of replicas; 0 stands for the default number.
-fn replicas(placement: &Placement, kind: KeyspaceKind, wanted: u32) -> Result<usize, Status> {
-    if kind.is_leaderless() && wanted as usize > MAX_REPLICAS {
-        return Err(Status::invalid_argument(format!(
-            "quorate: a keyspace without a leader has at most {MAX_REPLICAS} replicas, not {wanted}"
-        )));
-    }
-
-    let takes = |place: &&MemberPlace| place.takes_keyspaces();
-    let members = placement.members().values().filter(takes).count();
-    match wanted as usize {
-        0 if members > 0 => Ok(REPLICAS.min(members)),
-        wanted if wanted > 0 && wanted <= members => Ok(wanted),
-        wanted => Err(Status::failed_precondition(format!(
-            "quorate: {} replicas need as many members, and there are {members} that take keyspaces: see quorate member list",
-            wanted.max(1),
-        ))),
-    }
-}
-
-/// Checks that a strong keyspace finds a member for each read replica. The catalogue refuses read replicas of other kinds.
-fn check_read_replicas(
-    placement: &Placement,
-    kind: KeyspaceKind,
-    replicas: u32,
-    read_replicas: u32,
-) -> Result<(), Status> {
-    let members = placement.members().values().filter(|place| place.takes_keyspaces()).count();
-    let needed = u64::from(replicas) + u64::from(read_replicas);
-    if read_replicas == 0 || kind.is_leaderless() || needed <= members as u64 {
-        return Ok(());
-    }
-    Err(Status::failed_precondition(format!(
-        "quorate: {replicas} replicas and {read_replicas} read replicas need {needed} members, and there are {members} that take keyspaces: add members, or ask for \
-         fewer replicas"
-    )))
-}
-
-/// Waits until a keyspace has reached its members. Returns false if that takes longer than `patience`.
-async fn await_move(service: &Service, id: u64, patience: Duration) -> bool {
-    let begun = Instant::now();
-    while service.view().keyspaces().get(id).is_some_and(|keyspace| keyspace.moves) {
-        if begun.elapsed() > patience {
-            return false;
-        }
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-    true
-}
-
-/// Waits until enough members have opened a new eventual keyspace for its first write.
-async fn await_replicas(service: &Service, keyspace: &Keyspace) -> Result<(), Status> {
-    let (begun, needed) = (Instant::now(), keyspace.read_quorum().max(keyspace.write_quorum()));
-    let Some(replica) = service.host.eventual(GroupId(keyspace.id)) else { return Ok(()) };
-    while let Ok(waiting) = replica.begin_read(b"", Some(needed)) {
-        if let Ok(Ok(_)) = tokio::time::timeout(ASK_AGAIN, waiting.state()).await {
-            break;
-        }
-        if begun.elapsed() > PATIENCE {
-            return Err(Status::unavailable(format!(
-                "quorate: the keyspace is created, but fewer than {needed} of its members answer"
-            )));
-        }
-    }
-    Ok(())
 }
 
 fn not_the_default(name: &str) -> Result<(), Status> {
@@ -330,7 +209,14 @@ impl Rpcs for KeyspaceService {
             .map_err(|_| unknown("the rule for conflicts", settings.conflicts))?;
         let settings = settings.into();
         let caller = self.service.caller(&request)?;
+        if name.contains('#') {
+            // Only members create shards.
+            return Err(errors::refused(&StoreError::KeyspaceName { name }));
+        }
         let created = create(&self.service, caller, name, kind, settings).await?;
+        if created.is_sharded() {
+            Whole { service: self.service.clone(), id: created.id }.await_ready().await?;
+        }
         Ok(self.response(self.info(&created, &self.placement())))
     }
 
@@ -387,14 +273,17 @@ impl Rpcs for KeyspaceService {
         if !force && let Some(here) = self.service.host.keyspace(GroupId(known.id)) {
             here.read_index().await.map_err(|failure| errors::failed(&failure))?;
         }
-        let info = self.info(&known, &self.placement());
+        let info = match known.is_sharded() {
+            true => self.sized_info(&known, &self.placement(), Instant::now()).await,
+            false => self.info(&known, &self.placement()),
+        };
         if !force && info.keys != Some(0) {
             let keys = match info.keys {
                 Some(keys) => format!("has {keys} keys"),
                 None => "may have keys".to_owned(),
             };
             return Err(Status::failed_precondition(format!(
-                "quorate: keyspace {name:?} {keys}: force the deletion to lose them"
+                "quorate: keyspace {name:?} {keys}: delete it with force (--force) to lose them"
             )));
         }
         self.change(&request, KeyspaceChange::Delete { id: known.id }).await?;
@@ -452,7 +341,7 @@ impl Rpcs for KeyspaceService {
         let mut permissions = permissions(&self.service, &known, &view);
         let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
         let info = self.sized_info(&keyspace, &self.placement(), Instant::now()).await;
-        Ok(self.response(pb::KeyspaceInfo { permissions, ..info }))
+        Ok(self.response(self.shown_to(&known, pb::KeyspaceInfo { permissions, ..info })))
     }
 
     async fn list(
@@ -461,7 +350,7 @@ impl Rpcs for KeyspaceService {
     ) -> Result<Response<pb::KeyspaceListResponse>, Status> {
         leader_watch::check(&self.service, request.metadata())?;
         let (known, view) = (Known::of(&request), self.service.linearizable().await?);
-        let mut all: Vec<&Keyspace> = view.keyspaces().all().collect();
+        let mut all: Vec<&Keyspace> = view.keyspaces().wholes().collect();
         all.sort_by(|a, b| a.name.cmp(&b.name));
         let (default, placement) = (self.default_keyspace(), self.placement());
         let mut permissions = permissions(&self.service, &known, &view);
@@ -470,7 +359,7 @@ impl Rpcs for KeyspaceService {
             if self.service.may_enter(&known, &view, keyspace.id)? {
                 let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
                 let info = self.sized_info(keyspace, &placement, begun).await;
-                keyspaces.push(pb::KeyspaceInfo { permissions, ..info });
+                keyspaces.push(self.shown_to(&known, pb::KeyspaceInfo { permissions, ..info }));
             }
         }
         let header = self.service.header(view.revision());

@@ -7,6 +7,7 @@
 //! ([`visible`]). Rights on keys are checked by the services, as in the default keyspace.
 
 pub mod admin;
+pub mod create;
 pub mod forward;
 pub mod permissions;
 pub mod placement;
@@ -20,6 +21,7 @@ use crate::data::Leaderless;
 use crate::errors::{eventual_keyspace, unknown_keyspace};
 use crate::service::Service;
 use crate::services::Services;
+use crate::shards::{Whole, needs_one_shard};
 use forward::{FORWARDED, Keeper, Members};
 use http::{HeaderValue, Request};
 use quorate_host::{GroupId, View};
@@ -65,6 +67,8 @@ pub enum Target {
     Here(Arc<OpenKeyspace>),
     /// An eventual or a causal keyspace, and the most bytes of a message.
     Eventual(Box<Leaderless>, usize),
+    /// A sharded keyspace as a whole, and the most bytes of a message.
+    Sharded(Whole, usize),
     /// Another member.
     There(Keeper),
 }
@@ -76,6 +80,10 @@ pub struct Destination {
     is_forwarded: bool,
     /// The call is one of `quorate.v1.Data`, the only service of eventual keyspaces.
     is_data: bool,
+    /// The call is one of etcd's service for keys.
+    is_kv: bool,
+    /// The call belongs to a service that keeps its records in keys of its own choice, which one shard does not own.
+    has_own_keys: bool,
 }
 
 impl Destination {
@@ -91,6 +99,10 @@ impl Destination {
             known: request.extensions().get::<Known>().cloned().unwrap_or_default(),
             is_forwarded: request.headers().contains_key(FORWARDED),
             is_data: path.starts_with("/quorate.v1.Data/"),
+            is_kv: path.starts_with("/etcdserverpb.KV/"),
+            has_own_keys: ["/quorate.v1.Config/", "/quorate.v1.Redis/", "/quorate.v1.Streams/"]
+                .iter()
+                .any(|service| path.starts_with(service)),
         })
     }
 }
@@ -98,7 +110,7 @@ impl Destination {
 /// The services of all keyspaces that were called.
 pub struct Keyspaces {
     open: Arc<Mutex<BTreeMap<u64, Arc<OpenKeyspace>>>>,
-    /// What clients do in eventual keyspaces, which have no services that stay open.
+    /// What clients do in eventual, causal and sharded keyspaces, which have no services that stay open.
     eventual: Mutex<BTreeMap<u64, Arc<Usage>>>,
     /// The connections to other members.
     pub members: Arc<Members>,
@@ -121,17 +133,44 @@ impl Keyspaces {
         service: &Arc<Service>,
         destination: Option<Destination>,
     ) -> Result<Target, Status> {
-        let Some(Destination { name, known, is_forwarded, is_data }) = destination else {
+        let Some(Destination { name, known, is_forwarded, is_data, is_kv, has_own_keys }) =
+            destination
+        else {
             return Ok(Target::Default);
         };
         let text = String::from_utf8_lossy(name.as_bytes());
+        let (whole, shard) = text.split_at(text.find(['#', '{']).unwrap_or(text.len()));
         let mut catalogue = service.view();
-        if visible(service, &known, &catalogue, &text)?.is_none() {
+        if visible(service, &known, &catalogue, whole)?.is_none() {
             // This member may not have applied the creation or the permission yet.
             catalogue = service.linearizable().await?;
         }
-        let keyspace = visible(service, &known, &catalogue, &text)?;
-        let keyspace = keyspace.ok_or_else(|| unknown_keyspace(&text))?;
+        let keyspace = visible(service, &known, &catalogue, whole)?;
+        let mut keyspace = keyspace.ok_or_else(|| unknown_keyspace(whole))?;
+        if keyspace.is_sharded() && has_own_keys {
+            return Err(Status::failed_precondition(format!(
+                "quorate: keyspace {whole:?} has shards, and event streams, configuration and Redis need a keyspace without shards"
+            )));
+        }
+        if keyspace.is_sharded() && shard.is_empty() {
+            if !is_data && !is_kv {
+                return Err(needs_one_shard(whole));
+            }
+            self.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
+            return Ok(Target::Sharded(
+                Whole { service: service.clone(), id: keyspace.id },
+                self.max_message_bytes,
+            ));
+        }
+        if !shard.is_empty() {
+            keyspace = named_shard(
+                service,
+                catalogue.keyspaces(),
+                keyspace,
+                &name.as_bytes()[whole.len()..],
+            )
+            .await?;
+        }
         if keyspace.kind.is_leaderless() {
             if !is_data {
                 return Err(eventual_keyspace(&text, keyspace.kind.name()));
@@ -146,6 +185,11 @@ impl Keyspaces {
                 && let Ok(keeper) = self.members.keeper(service, keyspace, &known)
             {
                 return Ok(Target::There(keeper));
+            }
+            if keyspace.is_sharded() && !open.services.service.view().shard().has_map() {
+                return Err(Status::unavailable(format!(
+                    "quorate: shard {text:?} is being created: try again"
+                )));
             }
             open.usage().admit(keyspace)?;
             return Ok(Target::Here(open));
@@ -201,7 +245,7 @@ impl Keyspaces {
     pub fn usage(&self, id: u64) -> Arc<Usage> {
         let open = self.open.lock().expect("no holder of this lock panics");
         let eventual = self.eventual.lock().expect("no holder of this lock panics");
-        open.get(&id).map(|open| open.usage()).or(eventual.get(&id)).cloned().unwrap_or_default()
+        eventual.get(&id).or(open.get(&id).map(|open| open.usage())).cloned().unwrap_or_default()
     }
 
     /// The counters and the rate limit of an eventual keyspace, which native calls and Redis commands share.
@@ -214,6 +258,31 @@ impl Keyspaces {
     }
 }
 
+/// The shard of a keyspace that `#NUMBER` or `{TAG}` names.
+async fn named_shard<'a>(
+    service: &Arc<Service>,
+    catalogue: &'a quorate_store::Keyspaces,
+    whole: &'a Keyspace,
+    shard: &[u8],
+) -> Result<&'a Keyspace, Status> {
+    let (name, text) = (&whole.name, String::from_utf8_lossy(shard));
+    if !whole.is_sharded() {
+        return Err(Status::failed_precondition(format!(
+            "quorate: keyspace {name:?} has no shards: leave {text:?} out of its name"
+        )));
+    }
+    let index = match quorate_store::shard::tag(shard) {
+        Some(tag) if tag == shard => {
+            Some(Whole { service: service.clone(), id: whole.id }.shard_of(tag).await?)
+        }
+        _ => quorate_store::split_shard_name(&text).map(|(_, index)| index),
+    };
+    index.and_then(|index| catalogue.shards(whole).nth(index as usize)).ok_or_else(|| {
+        let last = catalogue.shards(whole).count() - 1;
+        Status::not_found(format!("quorate: keyspace {name:?} has no shard {text:?}: name a tag such as {{jobs}}, or a number from #0 to #{last}"))
+    })
+}
+
 /// The keyspace with this name in the catalogue, if the caller has a permission in it.
 ///
 /// # Errors
@@ -224,7 +293,7 @@ pub fn visible<'a>(
     catalogue: &'a View,
     name: &str,
 ) -> Result<Option<&'a Keyspace>, Status> {
-    let keyspace = catalogue.keyspaces().find(name);
+    let keyspace = catalogue.keyspaces().find(name).filter(|found| found.shard().1 == 0);
     let is_allowed = service.may_enter(known, catalogue, keyspace.map_or(0, |found| found.id))?;
     Ok(keyspace.filter(|_| is_allowed))
 }

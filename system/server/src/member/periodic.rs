@@ -76,7 +76,8 @@ pub async fn run(
     let retention = crate::streams::apply_retention(service);
     let state = async { tokio::join!(space, compact, compare, downgrade, retention) };
     let consul = crate::consul::run(service, &extensions.consul);
-    let services = async { tokio::join!(redis, discovery, consul) };
+    let shards = crate::shards::upkeep::run(service);
+    let services = async { tokio::join!(redis, discovery, consul, shards) };
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);
 }
 

@@ -1,7 +1,7 @@
 //! Which keyspace a database number means.
 
 use super::strong::Strong;
-use crate::keyspace::admin;
+use crate::keyspace::create::create;
 use crate::keyspace::usage::Usage;
 use crate::router::Router;
 use crate::service::Service;
@@ -135,6 +135,11 @@ impl Databases {
         match keyspace.kind {
             KeyspaceKind::Causal if *is_serial => return Err(no_serial_keys("causal")),
             KeyspaceKind::Eventual | KeyspaceKind::Causal => {}
+            KeyspaceKind::Strong if keyspace.is_sharded() => {
+                return Err(format!(
+                    "ERR database {number} is keyspace {name:?}, which has shards: name a keyspace without shards in --redis-db"
+                ));
+            }
             KeyspaceKind::Strong => return strong(Some(keyspace.clone())),
         }
         let replica = router.services.service.host.eventual(GroupId(keyspace.id));
@@ -160,7 +165,7 @@ pub async fn create_default(service: &Service) {
         }
         let (caller, settings) = (service.host.myself(), KeyspaceSettings::default());
         let kind = KeyspaceKind::Eventual;
-        match admin::create(service, caller, DEFAULT.to_owned(), kind, settings).await {
+        match create(service, caller, DEFAULT.to_owned(), kind, settings).await {
             Ok(_) => return tracing::info!("created keyspace {DEFAULT:?} for Redis clients"),
             Err(status) => {
                 let why = status.message();

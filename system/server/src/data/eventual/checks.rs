@@ -117,6 +117,6 @@ impl Open {
         key: &Bytes,
         right: Right,
     ) -> Result<(), Status> {
-        self.service.may_touch_eventual(known, self.id, Span::key(key), right)
+        self.service.may_touch_in(known, self.id, Span::key(key), right)
     }
 }

@@ -98,7 +98,7 @@ pub async fn open(
     };
     let wanted = if limit == 0 { u64::MAX } else { limit };
     // The caller's rights come first, so that nobody else makes this member wait.
-    open.service.may_touch_eventual(&known, open.id, (&range).into(), Right::Read)?;
+    open.service.may_touch_in(&known, open.id, (&range).into(), Right::Read)?;
     let replica =
         open.replica.clone().pinned().await.map_err(|failure| open.failed(&failure, 1))?;
     let open = Arc::new(Open { replica, ..Open::clone(&open) });
@@ -125,7 +125,7 @@ impl Scan {
         let service = &self.open.service;
         service.confirm_users().await?;
         let (keyspace, span) = (self.open.id, (&self.range).into());
-        service.may_touch_eventual(&self.known, keyspace, span, Right::Read)?;
+        service.may_touch_in(&self.known, keyspace, span, Right::Read)?;
         let (mut items, mut bytes) = (Vec::new(), 0);
         let mut is_end = false;
         while !is_end && bytes < RESPONSE_BYTES && self.wanted > 0 {

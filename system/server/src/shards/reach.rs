@@ -1,0 +1,167 @@
+//! Passes the calls of a coordinator to members that keep the shards, and answers the calls of other members.
+
+use super::{Whole, locked, serve};
+use crate::service::Service;
+use bytes::Bytes;
+use quorate_base::NodeId;
+use quorate_host::{CallError, GroupId, Host, IncomingCall, MAX_CALL_BYTES};
+use quorate_shard::{Call, Chore, Cluster, Lost, Memory};
+use quorate_store::codec;
+use quorate_store::shard::{Codec, Reply};
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::{Duration, Instant};
+
+/// The pause before a coordinator tries again.
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// A request ends after this time. Clients wait for 5 s unless they choose otherwise, and should learn the outcome before.
+const REQUEST_TIME: Duration = Duration::from_secs(4);
+
+/// The answer to a call of another member.
+struct Response {
+    /// The leader of the group; 0 if none is known.
+    leader: u64,
+    reply: Option<Reply>,
+    lost: Option<Lost>,
+}
+
+codec!(struct Response { leader, reply, lost });
+
+/// The shards of a keyspace, for one request.
+pub struct Reach {
+    whole: Whole,
+    begun: Instant,
+}
+
+impl Reach {
+    pub(super) fn new(whole: Whole) -> Reach {
+        Reach { whole, begun: Instant::now() }
+    }
+
+    /// Makes one call: at this member if it keeps the shard, else at the member that is known to lead it.
+    pub async fn call_one(&self, group: u64, call: Call) -> Result<Reply, Lost> {
+        let service = &self.whole.service;
+        if let Some(host) = kept(service, group) {
+            return serve::call(service, &host, call).await;
+        }
+        let (catalogue, me) = (service.host.catalogue(), service.host.member_id());
+        let Some(shard) = catalogue.keyspaces().get(group) else {
+            return Err(absent(service, group));
+        };
+        let others: Vec<u64> = shard.members.iter().copied().filter(|id| *id != me).collect();
+        let known = locked(&service.shards.targets).get(&group).copied();
+        let member = known.filter(|id| others.contains(id)).or(others.first().copied());
+        let member = member.ok_or_else(|| absent(service, group))?;
+        let (leader, result) = call_member(service, member, group, call).await;
+        let next = others.iter().find(|id| **id > member).unwrap_or(&others[0]);
+        let target = if others.contains(&leader) { leader } else { *next };
+        if known != Some(target) {
+            locked(&service.shards.targets).insert(group, target);
+        }
+        result
+    }
+}
+
+impl Cluster for Reach {
+    fn groups(&self) -> Vec<u64> {
+        self.whole.service.shards.groups(&self.whole.service.host, self.whole.id)
+    }
+
+    fn memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T {
+        let Whole { service, id } = &self.whole;
+        let new = || Memory::new(service.host.random_member_id());
+        work(locked(&service.shards.memories).entry(*id).or_insert_with(new))
+    }
+
+    async fn call(&self, calls: Vec<(u64, Call)>) -> Vec<Result<Reply, Lost>> {
+        join_all(calls.into_iter().map(|(group, call)| self.call_one(group, call))).await
+    }
+
+    fn later(&self, chore: Chore) {
+        let reach = self.whole.reach();
+        tokio::spawn(async move { chore.run(&reach).await });
+    }
+
+    async fn pause(&self) {
+        tokio::time::sleep(PAUSE).await;
+    }
+
+    fn is_overdue(&self) -> bool {
+        self.begun.elapsed() > REQUEST_TIME
+    }
+}
+
+/// Runs futures at the same time, and returns their results in their order.
+pub(super) async fn join_all<F: Future>(futures: impl Iterator<Item = F>) -> Vec<F::Output> {
+    let mut all: Vec<_> = futures.map(|future| (Box::pin(future), None)).collect();
+    std::future::poll_fn(|context| {
+        for (future, result) in all.iter_mut().filter(|(_, result)| result.is_none()) {
+            if let Poll::Ready(output) = future.as_mut().poll(context) {
+                *result = Some(output);
+            }
+        }
+        if all.iter().all(|(_, result)| result.is_some()) { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
+    all.into_iter().filter_map(|(_, result)| result).collect()
+}
+
+/// The shard with this group, if this member has its data and takes part in it.
+fn kept(service: &Service, group: u64) -> Option<Host> {
+    let host = service.host.keyspace(GroupId(group)).filter(|_| group != 0)?;
+    (!host.joins_or_leaves() && !host.is_state_wrong()).then_some(host)
+}
+
+fn absent(service: &Service, group: u64) -> Lost {
+    match service.host.catalogue().keyspaces().is_deleted(group) {
+        true => Lost::Deleted,
+        false => Lost::NotSent("a shard is being opened".to_owned()),
+    }
+}
+
+/// Makes a call at one member. Also returns the leader that this member knows, or 0.
+pub(super) async fn call_member(
+    service: &Arc<Service>,
+    member: u64,
+    group: u64,
+    call: Call,
+) -> (u64, Result<Reply, Lost>) {
+    if member == service.host.member_id() {
+        let Response { leader, reply, lost } = respond(service, group, call).await;
+        return (leader, reply.ok_or(lost.unwrap_or(Lost::Deleted)));
+    }
+    let limit = serve::longest(&call) + Duration::from_millis(500);
+    let sent = service.host.call(NodeId(member), (group, call).encode().into());
+    let lost =
+        |why: &str| format!("member {member:x}, which keeps a shard, does not answer: {why}");
+    let response = match tokio::time::timeout(limit, sent).await {
+        Ok(Ok(response)) => Response::decode(response),
+        Ok(Err(CallError { was_sent: false, why })) => return (0, Err(Lost::NotSent(lost(&why)))),
+        Ok(Err(CallError { why, .. })) => return (0, Err(Lost::Unknown(lost(&why)))),
+        Err(_) => return (0, Err(Lost::Unknown(lost("the time is over")))),
+    };
+    match response {
+        Some(Response { leader, reply: Some(reply), .. }) => (leader, Ok(reply)),
+        Some(Response { lost: Some(lost), .. }) => (0, Err(lost)),
+        _ => (0, Err(Lost::Unknown(lost("its response is too large, or cannot be read")))),
+    }
+}
+
+async fn respond(service: &Arc<Service>, group: u64, call: Call) -> Response {
+    let Some(host) = kept(service, group) else {
+        return Response { leader: 0, reply: None, lost: Some(absent(service, group)) };
+    };
+    let result = serve::call(service, &host, call).await;
+    let leader = host.leader().borrow().map_or(0, |leader| leader.0);
+    Response { leader, lost: result.as_ref().err().cloned(), reply: result.ok() }
+}
+
+/// Answers a call of another member.
+pub(super) async fn answer(service: Arc<Service>, incoming: IncomingCall) {
+    let mut response = Vec::new();
+    if let Some((group, call)) = Codec::decode(incoming.request.clone()) {
+        response = respond(&service, group, call).await.encode();
+    }
+    incoming.respond(if response.len() > MAX_CALL_BYTES { Bytes::new() } else { response.into() });
+}
