@@ -54,7 +54,7 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
         let has_alarms = |keyspace: &&KeyspaceInfo| {
             keyspace.id != 0 && !quorate_store::KeyspaceKind::from(keyspace.kind()).is_leaderless()
         };
-        for keyspace in list.keyspaces.iter().filter(has_alarms) {
+        for keyspace in super::shards::groups(&list.keyspaces).iter().filter(has_alarms) {
             let found = async {
                 let client = keeper(&client, &list, keyspace).await?;
                 alarms(&client, is_disarmed).await

@@ -51,7 +51,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
 }
 
 async fn campaign(name: &[u8], proposal: Vec<u8>, global: &Global) -> Result<(), Failure> {
-    let client = global.client()?;
+    let client = super::shards::client_for_name(global, name).await?;
     let session = client.session(SESSION_TTL).await?;
     let place = lock::stand(&client, name, &session, proposal).await?;
     let held = lock::hold(&client, &place, &session, "elect: session expired", global).await;
@@ -61,7 +61,7 @@ async fn campaign(name: &[u8], proposal: Vec<u8>, global: &Global) -> Result<(),
 }
 
 async fn observe(name: &[u8], global: &Global) -> Result<(), Failure> {
-    let client = global.client()?;
+    let client = super::shards::client_for_name(global, name).await?;
     let mut output = global.output()?;
     tokio::select! {
         ended = follow(&client, name, &mut output) => ended,

@@ -34,15 +34,17 @@ pub async fn run(
                 text(&prefix),
                 text(&lock)
             );
+            let client = super::shards::client_for_name(global, &prefix).await?;
             let request = GuardSetRequest { prefix: prefix.into(), lock: lock.into() };
-            let answer = global.client()?.guard_set(request).await?;
+            let answer = client.guard_set(request).await?;
             access::done(&mut output, answer.header.as_ref(), &answer, &sentence)?;
         }
         ("unguard", [prefix], None) => {
             let prefix = prefix.clone().into_vec();
             let sentence = format!("writes under {} need no token any more", text(&prefix));
+            let client = super::shards::client_for_name(global, &prefix).await?;
             let request = GuardRemoveRequest { prefix: prefix.into() };
-            let answer = global.client()?.guard_remove(request).await?;
+            let answer = client.guard_remove(request).await?;
             access::done(&mut output, answer.header.as_ref(), &answer, &sentence)?;
         }
         ("guards", [], None) => {

@@ -56,8 +56,8 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         level: freshness.level(),
         max_staleness_ms: freshness.max_staleness_ms(),
     };
-    let history =
-        read(&global.client()?, request, if limit == 0 { u64::MAX } else { limit }).await?;
+    let client = super::shards::client_for_key(global, &request.key).await?;
+    let history = read(&client, request, if limit == 0 { u64::MAX } else { limit }).await?;
     let served = history.served.clone().unwrap_or_default();
     let rows =
         |output: &Output| history.changes.iter().map(|it| row(it, output.hex)).collect::<Vec<_>>();

@@ -11,11 +11,11 @@ use quorate_client::native::{
 };
 use serde_json::{Value, json};
 
-use super::access;
 use super::failure::{ERROR, Failure};
 use super::global::Global;
-use super::keyspace_settings::{Settings, check_read_replicas};
+use super::keyspace_settings::{Settings, check_known};
 use super::output::{Format, Output};
+use super::{access, shards};
 
 /// The commands below `keyspace`.
 #[derive(Debug, Subcommand)]
@@ -29,6 +29,9 @@ Examples:
   quorate put a 1 --keyspace orders
   quorate keyspace create stock --replicas 5 --max-keys 1000000
   quorate keyspace create prices --replicas 3 --read-replicas 2
+
+A sharded keyspace spreads its keys over several Raft groups, and has transactions over all of them:
+  quorate keyspace create accounts --shards 8
 
 An eventual keyspace takes writes at every replica, also while some of them are down. Clients of Redis reach it. A read sees the newest
 acknowledged write if --write and --read together exceed the number of replicas:
@@ -66,11 +69,15 @@ Example:
         name: String,
     },
     /// Changes the settings of a keyspace
-    #[command(after_help = "Settings that are not named stay as they are.
+    #[command(
+        after_help = "Settings that are not named stay as they are. With --shards the command waits until the keys have moved. Clients go on meanwhile,
+and the cluster finishes the move also if the command is interrupted.
 
-Example:
+Examples:
+  quorate keyspace alter accounts --shards 16
   quorate keyspace alter orders --max-requests 500
-  quorate keyspace alter carts --write 3 --read 1")]
+  quorate keyspace alter carts --write 3 --read 1"
+    )]
     Alter {
         /// The keyspace
         name: String,
@@ -209,18 +216,7 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
             let answer = client.keyspace_describe(KeyspaceDescribeRequest { name }).await?;
             print_one(&mut output, answer, "")?;
         }
-        Command::Alter { name, settings } => {
-            let unchanged = KeyspaceAlterRequest { name: name.clone(), ..Default::default() };
-            let request = settings.of_altered(name);
-            if request == unchanged {
-                return Err(Failure::arguments(
-                    "name a setting to change: see quorate keyspace alter --help",
-                ));
-            }
-            let answer = client.keyspace_alter(request.clone()).await?;
-            check_read_replicas(&answer, request.read_replicas)?;
-            print_one(&mut output, answer, "changed")?;
-        }
+        Command::Alter { name, settings } => alter(&client, &mut output, name, settings).await?,
         Command::Sync { name } => {
             let answer = client.keyspace_sync(KeyspaceSyncRequest { name: name.clone() }).await?;
             match output.format {
@@ -244,6 +240,31 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     output.flush()
 }
 
+async fn alter(
+    client: &Client,
+    output: &mut Output,
+    name: String,
+    settings: Settings,
+) -> Result<(), Failure> {
+    let unchanged = KeyspaceAlterRequest { name: name.clone(), ..Default::default() };
+    let request = settings.of_altered(name);
+    if request == unchanged {
+        return Err(Failure::arguments(
+            "name a setting to change: see quorate keyspace alter --help",
+        ));
+    }
+    let mut answer = client.keyspace_alter(request.clone()).await?;
+    check_known(&answer, request.read_replicas, request.shards)?;
+    if request.shards.is_none() {
+        return print_one(output, answer, "changed");
+    }
+    let keyspace = shards::await_move(client, &request.name).await?;
+    let sharding = keyspace.sharding.clone().unwrap_or_default();
+    let pinned = shards::pinned(&sharding).map_or_else(String::new, |text| format!("; {text}"));
+    answer.keyspace = Some(keyspace);
+    print_one(output, answer, &format!("changed; {} keys moved{pinned}", sharding.moved_keys))
+}
+
 async fn create(
     client: &Client,
     name: String,
@@ -253,7 +274,7 @@ async fn create(
     let kind = KeyspaceKind::from(kind).into();
     let request = KeyspaceCreateRequest { name, kind, settings: Some(settings) };
     let answer = client.keyspace_create(request).await?;
-    check_read_replicas(&answer, Some(settings.read_replicas))?;
+    check_known(&answer, Some(settings.read_replicas), Some(settings.shards))?;
     let created = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings);
     if created.is_some_and(|created| created.conflicts != settings.conflicts) {
         let why = "an older member created the keyspace without --conflicts: delete the keyspace, and upgrade all members";
@@ -309,7 +330,7 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
     }
     let rate = if settings.max_requests > 0 { " a second at each member" } else { "" };
     output.line(format!("requests  {}{rate}", limit(settings.max_requests)));
-    output.line(format!("kept by   {}", keepers(keyspace)));
+    output.line(format!("kept by   {}", keepers(&keyspace.replicas)));
     for replica in &keyspace.replicas {
         output.line(format!("          {}: {}", name(replica), replica.why));
     }
@@ -325,6 +346,7 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
         let keys = access::range_text(&permission.key, &permission.range_end);
         output.line([words.as_bytes(), &keys].concat());
     }
+    shards::describe(output, keyspace);
 }
 
 /// The fields of a keyspace. Those that the answering member does not know are left out.
@@ -339,6 +361,7 @@ fn fields(output: &mut Output, keyspace: &KeyspaceInfo) {
     let settings = keyspace.settings.unwrap_or_default();
     output.field("Replicas", settings.replicas);
     output.field("ReadReplicas", settings.read_replicas);
+    keyspace.sharding.iter().for_each(|_| output.field("Shards", settings.shards));
     output.field("MaxBytes", settings.max_bytes);
     output.field("MaxKeys", settings.max_keys);
     output.field("MaxLeases", settings.max_leases);
@@ -368,13 +391,13 @@ fn fields(output: &mut Output, keyspace: &KeyspaceInfo) {
 }
 
 /// A figure that the answering member may not know.
-fn figure(figure: Option<u64>) -> String {
+pub fn figure(figure: Option<u64>) -> String {
     figure.map_or_else(|| "?".to_owned(), |figure| figure.to_string())
 }
 
 /// The members that keep a keyspace; the leader has a star.
-fn keepers(keyspace: &KeyspaceInfo) -> String {
-    let named = keyspace.replicas.iter().map(|replica| {
+pub fn keepers(replicas: &[KeyspaceReplica]) -> String {
+    let named = replicas.iter().map(|replica| {
         let name = name(replica);
         if replica.leads { format!("{name}*") } else { name }
     });
@@ -394,22 +417,33 @@ const HEADING: [&str; 6] = ["NAME", "KIND", "REPLICAS", "KEYS", "BYTES", "KEPT B
 
 fn row(keyspace: &KeyspaceInfo) -> Vec<String> {
     let (keys, bytes) = (figure(keyspace.keys), figure(keyspace.bytes));
-    let all = super::ring::owners(keyspace, 0).len();
+    let (all, settings) =
+        (super::ring::owners(keyspace, 0).len(), keyspace.settings.unwrap_or_default());
     let replicas = match keyspace.replicas.iter().filter(|replica| replica.read_replica).count() {
+        _ if settings.shards > 0 => format!("{}, {} shards", settings.replicas, settings.shards),
         0 => all.to_string(),
         read_replicas => format!("{}+{read_replicas}", all - read_replicas),
     };
-    vec![keyspace.name.clone(), kind(keyspace).to_owned(), replicas, keys, bytes, keepers(keyspace)]
+    vec![
+        keyspace.name.clone(),
+        kind(keyspace).to_owned(),
+        replicas,
+        keys,
+        bytes,
+        keepers(&keyspace.replicas),
+    ]
+}
+
+/// A replica for programs.
+pub fn replica_as_json(replica: &KeyspaceReplica) -> Value {
+    let KeyspaceReplica { member, name, leads, zone, why, partitions, read_replica } = replica;
+    let member = format!("{member:x}");
+    json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why, "partitions": partitions, "readReplica": read_replica})
 }
 
 fn as_json(keyspace: &KeyspaceInfo) -> Value {
     let settings = keyspace.settings.unwrap_or_default();
-    let replica = |replica: &KeyspaceReplica| {
-        let KeyspaceReplica { member, name, leads, zone, why, partitions, read_replica } = replica;
-        let member = format!("{member:x}");
-        json!({"member": member, "name": name, "leads": leads, "zone": zone, "why": why, "partitions": partitions, "readReplica": read_replica})
-    };
-    let replicas: Vec<Value> = keyspace.replicas.iter().map(replica).collect();
+    let replicas: Vec<Value> = keyspace.replicas.iter().map(replica_as_json).collect();
     let permission = |KeyspacePermission { role, permission }: &KeyspacePermission| {
         let permission = permission.clone().unwrap_or_default();
         let [key, end] = [&permission.key, &permission.range_end].map(|key| STANDARD.encode(key));
@@ -428,6 +462,7 @@ fn as_json(keyspace: &KeyspaceInfo) -> Value {
         "settings": {
             "replicas": settings.replicas,
             "readReplicas": settings.read_replicas,
+            "shards": settings.shards,
             "maxBytes": settings.max_bytes,
             "maxKeys": settings.max_keys,
             "maxLeases": settings.max_leases,
@@ -438,5 +473,6 @@ fn as_json(keyspace: &KeyspaceInfo) -> Value {
             "conflicts": conflicts(keyspace),
         },
         "permissions": permissions,
+        "sharding": keyspace.sharding.as_ref().map(shards::as_json),
     })
 }

@@ -92,12 +92,21 @@ impl Settings {
     }
 }
 
-/// Fails if a member has ignored `--read-replicas`, because its build does not know the setting.
-pub fn check_read_replicas(answer: &KeyspaceResponse, asked: Option<u32>) -> Result<(), Failure> {
-    let settings = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings);
-    if asked.zip(settings).is_some_and(|(asked, settings)| asked != settings.read_replicas) {
-        let why = "an older member has ignored --read-replicas: upgrade all members, then alter the keyspace";
-        return Err(Failure::new(ERROR, why));
-    }
-    Ok(())
+/// Fails if a member has ignored `--read-replicas` or `--shards`, because its build does not know the setting.
+pub fn check_known(
+    answer: &KeyspaceResponse,
+    read_replicas: Option<u32>,
+    shards: Option<u32>,
+) -> Result<(), Failure> {
+    let Some(settings) = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings) else {
+        return Ok(());
+    };
+    let why = if read_replicas.is_some_and(|asked| asked != settings.read_replicas) {
+        "an older member has ignored --read-replicas: upgrade all members, then alter the keyspace"
+    } else if shards.is_some_and(|asked| asked != settings.shards) {
+        "an older member has ignored --shards: upgrade all members, then delete the keyspace and create it again"
+    } else {
+        return Ok(());
+    };
+    Err(Failure::new(ERROR, why))
 }

@@ -70,7 +70,7 @@ pub async fn run(arguments: Arguments, global: &Global, is_etcdctl: bool) -> Res
         let usage = "lock takes a lock name argument and an optional command to execute";
         return Err(Failure::arguments(usage));
     };
-    let client = global.client()?;
+    let client = super::shards::client_for_name(global, name.as_bytes()).await?;
     let ttl = if ttl > 0 { ttl } else { SESSION_TTL };
     let session = client.session(Duration::from_secs(ttl.unsigned_abs())).await?;
     let place = stand(&client, name.as_bytes(), &session, "").await?;

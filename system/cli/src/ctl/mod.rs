@@ -54,6 +54,7 @@ mod role;
 mod semaphore;
 mod service;
 mod session;
+mod shards;
 mod snapshot;
 mod stream;
 pub mod suspicion;

@@ -130,11 +130,13 @@ impl Forecast {
     ) -> Forecast {
         let (name, replicas) =
             (keyspace.name.clone(), keyspace.settings.unwrap_or_default().replicas.max(1) as usize);
+        // The first shard has the place of its keyspace's name.
+        let placed = name.strip_suffix("#0").unwrap_or(&name);
         let next = match KeyspaceKind::from(keyspace.kind()).is_leaderless() {
             true => placement.assignment(&name, replicas),
             false => {
                 let (voters, up) =
-                    (placement.owners(&name, replicas), names.keys().copied().collect());
+                    (placement.owners(placed, replicas), names.keys().copied().collect());
                 let settings = keyspace.settings.unwrap_or_default().into();
                 let new = Keyspace { name: name.clone(), settings, ..Keyspace::default() };
                 let read_replicas = placement.read_replicas(&new, &voters, &up);
@@ -174,7 +176,8 @@ async fn what_if(output: &mut Output, client: &Client, change: &WhatIf) -> Resul
         (member.name, (member.member, place))
     });
     let (placement, names) = changed(known.collect(), change)?;
-    let keyspaces = client.keyspace_list(KeyspaceListRequest {}).await?.keyspaces;
+    let keyspaces =
+        super::shards::groups(&client.keyspace_list(KeyspaceListRequest {}).await?.keyspaces);
     let rows = keyspaces.iter().filter(|keyspace| keyspace.id != 0);
     let rows: Vec<_> = rows.map(|keyspace| Forecast::of(keyspace, &placement, &names)).collect();
     match output.format {

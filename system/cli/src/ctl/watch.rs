@@ -6,7 +6,9 @@ use std::process::{Command, Stdio};
 
 use clap::{Args, CommandFactory as _, Parser};
 use quorate_client::etcd::etcdserverpb::{WatchCreateRequest, WatchResponse};
-use quorate_client::etcd::mvccpb::Event;
+use quorate_client::etcd::mvccpb::event::EventType;
+use quorate_client::etcd::mvccpb::{Event, KeyValue};
+use quorate_client::native::{Change, Item, Keys};
 use quorate_client::{Client, Watcher};
 use tokio::io::AsyncBufReadExt as _;
 use tokio::sync::broadcast;
@@ -71,7 +73,11 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     }
     let ends_in_separator = std::env::args_os().next_back().is_some_and(|word| word == "--");
     let plan = arguments.plan(&defaults, ends_in_separator).map_err(Failure::arguments)?;
-    let watcher = global.client()?.watch(plan.request).await?;
+    let client = global.client()?;
+    if super::shards::whole(global, &client).await.is_some() {
+        return follow_shards(&client, plan, output).await;
+    }
+    let watcher = client.watch(plan.request).await?;
     let (_keep, progress) = broadcast::channel(1);
     follow(watcher, plan.command, output, progress).await?;
     Err(Failure::new(INTERRUPTED, "watch is canceled by the server"))
@@ -219,6 +225,42 @@ async fn follow(
                 eprintln!("watch was canceled ({})", describe(&error));
                 return Ok(());
             }
+        }
+    }
+}
+
+/// Prints the changes in all shards of a keyspace, until the watch fails.
+async fn follow_shards(client: &Client, plan: Plan, mut output: Output) -> Result<(), Failure> {
+    let WatchCreateRequest { key, range_end, start_revision, prev_kv, .. } = plan.request;
+    if start_revision != 0 || prev_kv {
+        return Err(Failure::arguments(
+            "the keyspace has shards, and --rev and --prev-kv need one of them: use --keyspace 'NAME{TAG}' or 'NAME#NUMBER'",
+        ));
+    }
+    let keys = match &range_end[..] {
+        [] => Keys { key, ..Keys::default() },
+        [0] => Keys { start: key, ..Keys::default() },
+        _ => Keys { start: key, end: range_end, ..Keys::default() },
+    };
+    let mut changes = client.data().watch(keys);
+    let event = |Change { item, deleted }| {
+        let Item { key, value, version, lease, .. } = item.unwrap_or_default();
+        let mod_revision = version.parse().unwrap_or(0);
+        let kv = Some(KeyValue { key, value, mod_revision, lease, ..KeyValue::default() });
+        Event {
+            r#type: if deleted { EventType::Delete } else { EventType::Put }.into(),
+            kv,
+            prev_kv: None,
+        }
+    };
+    loop {
+        let events: Vec<Event> = changes.next().await?.changes.into_iter().map(event).collect();
+        if !events.is_empty() {
+            show(
+                &WatchResponse { events, ..WatchResponse::default() },
+                &plan.command,
+                &mut output,
+            )?;
         }
     }
 }

@@ -4,7 +4,7 @@
 //! tool, etcdutl, while Quorate keeps the three commands together.
 
 mod partial;
-mod progress;
+pub mod progress;
 mod restore;
 mod save;
 mod status;

@@ -20,6 +20,14 @@ impl Progress {
         Self { is_terminal: std::io::stderr().is_terminal(), next: Instant::now(), is_shown: false }
     }
 
+    /// Shows a line at once.
+    pub fn say(&mut self, line: &str) {
+        if self.is_terminal {
+            self.is_shown = true;
+            eprint!("\r\x1b[K{line}");
+        }
+    }
+
     /// Shows `done` bytes of `all`, unless the last update was too recent. `all` is not above `done` if it is unknown.
     pub fn show(&mut self, what: &str, done: u64, all: u64) {
         let now = Instant::now();
