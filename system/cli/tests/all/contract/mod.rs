@@ -57,6 +57,7 @@ mod partitions;
 mod placement;
 mod range_stream;
 mod ranges;
+mod shards;
 mod tls;
 mod tls_peers;
 mod traces;
