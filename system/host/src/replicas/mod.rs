@@ -192,7 +192,7 @@ impl Replicas {
                 pending: 0.into(),
                 next: 1.into(),
                 refused: Default::default(),
-                lag: Histogram::doubling(Duration::from_micros(250), 18),
+                lag: Histogram::with_bounds(lag_bounds()),
             })
         };
         locked(&self.used).entry(id).or_insert_with(new).clone()
@@ -327,4 +327,11 @@ impl Replicas {
     pub fn stop(&self) {
         self.give(|work| work.stop = true);
     }
+}
+
+/// The buckets of the replication lag: two for each doubling, from 0.25 ms to 49 s.
+fn lag_bounds() -> Vec<Duration> {
+    (0..18)
+        .flat_map(|power| [250, 375].map(|first| Duration::from_micros(first << power)))
+        .collect()
 }
