@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 /// The compiled `.proto` files, relative to the proto directory. Their imports are included.
-const ROOTS: [&str; 21] = [
+const ROOTS: [&str; 22] = [
     "mvccpb/kv.proto",
     "authpb/auth.proto",
     "etcdserverpb/kv.proto",
@@ -34,6 +34,7 @@ const ROOTS: [&str; 21] = [
     "quorate/v1/gossip.proto",
     "quorate/v1/ids.proto",
     "quorate/v1/backup.proto",
+    "quorate/v1/cut.proto",
     "quorate/v1/redis.proto",
     "quorate/v1/streams.proto",
     "quorate/v1/config.proto",

@@ -27,6 +27,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-ids",
         "quorate-detector",
         "quorate-discovery",
+        "quorate-snapshot",
         "quorate-swim",
         "quorate-cache",
         "quorate-streams",

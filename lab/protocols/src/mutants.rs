@@ -14,6 +14,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_broadcast::mutants::ALL,
         quorate_commit::mutants::ALL,
         quorate_snapshot::mutants::ALL,
+        quorate_snapshot::mutants::cuts::ALL,
         quorate_paxos::mutants::ALL,
         quorate_crdt::mutants::ALL,
         quorate_ids::mutants::ALL,

@@ -135,6 +135,7 @@ pub fn applied(world: &mut ServerWorld, command: &Command, outcome: Option<&Outc
         KeyspaceChange::Leave { .. } => world.count("keyspaces left"),
         KeyspaceChange::Place { .. }
         | KeyspaceChange::Adopt { .. }
+        | KeyspaceChange::Cut { .. }
         | KeyspaceChange::Assign { .. }
         | KeyspaceChange::Finish { .. }
         | KeyspaceChange::Retire { .. }

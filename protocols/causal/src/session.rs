@@ -13,6 +13,8 @@ use std::str::FromStr;
 const VERSION: u8 = 2;
 /// The bytes of the history id that a token carries.
 const HISTORY_BYTES: usize = 4;
+/// The keyspace and the replica under which a token has its cut. The default keyspace has no such replica, and builds without cuts pass the entry on.
+const CUT: (u64, NodeId) = (0, NodeId(1));
 /// The text of a token that has seen nothing.
 const NEW: &str = "new";
 
@@ -200,6 +202,24 @@ impl SessionToken {
         &self.dependencies
     }
 
+    /// The newest cut over the cluster that the session has passed; 0 if there is none.
+    pub fn cut(&self) -> u64 {
+        self.dependencies.get(CUT.0).map_or(0, |entries| entries.get(CUT.1))
+    }
+
+    /// The same token with another cut.
+    #[must_use]
+    pub fn with_cut(mut self, cut: u64) -> SessionToken {
+        if self.cut() != cut {
+            let mut entries = VectorClock::default();
+            let counter = self.dependencies.position(CUT.0);
+            entries.insert(Dot { node: Dependencies::POSITION, counter });
+            entries.insert(Dot { node: CUT.1, counter: cut });
+            self.dependencies.replace(CUT.0, entries);
+        }
+        self
+    }
+
     /// Adds what another token has seen, such as that of an answer or of another session.
     ///
     /// # Errors
@@ -244,7 +264,8 @@ fn checksum(bytes: &[u8]) -> [u8; 2] {
     ((hash ^ hash >> 16) as u16).to_le_bytes()
 }
 
-/// The version, four bytes of the history id, the [`Dependencies`] and a checksum, in base64 for URLs. Five replicas with 2³⁵ writes each take at most 64 characters.
+/// The version, four bytes of the history id, the [`Dependencies`] and a checksum, in base64 for URLs. Five replicas with 2³⁵ writes each take at most 64 characters,
+/// and so do five with 2²⁸ writes together with a cut.
 impl fmt::Display for SessionToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(history) = self.history else { return f.write_str(NEW) };

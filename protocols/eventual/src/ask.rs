@@ -43,6 +43,16 @@ pub enum Ask {
         /// The answer leaves out its records if they have this hash.
         unless: Option<u64>,
     },
+    /// Reads the records that one replica had at a cut, from this key on. The answer is [`Told::Page`], or [`Told::Refused`] if the replica has not pinned
+    /// its state for that cut under the present layout.
+    PageAtCut {
+        /// The number of the cut.
+        cut: u64,
+        /// The first key behind the range.
+        end: Option<Bytes>,
+        /// Serial keys instead of plain ones.
+        is_serial: bool,
+    },
     /// Asks for the [`Status`] of one replica. The key does not matter.
     Status {
         /// The replica begins to compare its keys with all its peers.
@@ -67,6 +77,7 @@ impl Ask {
             Ask::InSession { ask, .. } => ask.operation(),
             Ask::Serial(serial) => serial_change(serial),
             Ask::Read { .. } | Ask::Scan { .. } | Ask::Page { .. } | Ask::Status { .. } => None,
+            Ask::PageAtCut { .. } => None,
         }
     }
 

@@ -62,6 +62,12 @@ fn put_ask(ask: &Ask, into: &mut Vec<u8>) {
             wait.write_to(into);
             put_ask(ask, into);
         }
+        Ask::PageAtCut { cut, end, is_serial } => {
+            into.push(7);
+            cut.write_to(into);
+            end.write_to(into);
+            is_serial.write_to(into);
+        }
     }
 }
 
@@ -93,7 +99,12 @@ fn ask(from: &mut Input<'_>, may_nest: bool) -> Result<Ask, DecodeError> {
             let (demanded, wait) = (dependencies(from)?, Duration::read_from(from)?);
             Ask::InSession { ask: Box::new(ask(from, false)?), demanded, wait }
         }
-        other => return Err(unknown(other, 6)),
+        7 => Ask::PageAtCut {
+            cut: u64::read_from(from)?,
+            end: Option::read_from(from)?,
+            is_serial: bool::read_from(from)?,
+        },
+        other => return Err(unknown(other, 7)),
     })
 }
 

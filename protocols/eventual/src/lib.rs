@@ -128,7 +128,7 @@ pub use bytes::Bytes;
 pub use message::{Body, Event, Message, Request};
 pub use node::Node;
 pub use operation::{Answer, ExpireIf, Expiry, OnlyIf, Operation, Refusal};
-pub use page::{Page, export, import};
+pub use page::{Page, entry_position, entry_value, export, import};
 pub use quorate_base::NodeId;
 pub use quorate_crdt::DecodeError;
 pub use quorate_paxos::registers::OperationId;

@@ -117,6 +117,13 @@ pub enum Request {
     Limits(Usage),
     /// The nodes that the failure detector suspects.
     Suspects(BTreeSet<NodeId>),
+    /// What the member knows of cuts. The replica pins its state if the cut is new, so the host sends this before any input that came with the number.
+    Cuts {
+        /// The newest cut.
+        newest: u64,
+        /// The cuts whose pins must stay.
+        held: BTreeSet<u64>,
+    },
 }
 
 /// News for the host.

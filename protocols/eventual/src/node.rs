@@ -1,17 +1,19 @@
 //! One member's part in an eventual or a causal keyspace: it routes the questions of its clients, and may have a replica.
 
-use crate::ask::{Question, Told};
+use crate::ask::{Ask, Question, Told};
 use crate::causal::{CausalReplica, Progress};
 use crate::local::Local;
 use crate::message::{Body, Event, Message, Request};
+use crate::page::Page;
 use crate::replica::{Replica, Start};
 use crate::router::{Action, Router};
 use crate::storage::Store;
 use bytes::Bytes;
 use quorate_base::{Input, Instant, NodeId, Out, Protocol, mutant};
 use quorate_engine::{Engine, EngineError};
-use quorate_quorum::Usage;
+use quorate_quorum::{KeyRange, Refusal, Usage};
 use quorate_ring::Layout;
+use quorate_snapshot::cut::Pins;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -43,6 +45,8 @@ pub struct Node<E: Engine> {
     last_id: u64,
     /// When each peer may get the layout again.
     layout_pauses: BTreeMap<NodeId, Instant>,
+    /// The epoch and the state at each cut; `None` if the node had no complete replica then.
+    pins: Pins<Option<(u64, E::View)>>,
 }
 
 impl<E: Engine> fmt::Debug for Node<E> {
@@ -66,6 +70,7 @@ impl<E: Engine> Node<E> {
             serving: BTreeMap::new(),
             last_id: ROUTED,
             layout_pauses: BTreeMap::new(),
+            pins: Pins::new(0),
         }
     }
 
@@ -82,6 +87,7 @@ impl<E: Engine> Node<E> {
             limits,
             router,
             causal: self.causal,
+            pins: Pins::new(self.pins.recorded()),
             ..Node::new(self.id, NodeId(0), Duration::ZERO, self.layout.clone())
         }
     }
@@ -174,6 +180,12 @@ impl<E: Engine> Node<E> {
                 self.router.add(question, Some(node), self.layout.epoch, now)
             }
             Request::Layout(layout) => self.adopt(layout, now, out),
+            Request::Cuts { newest, held } => {
+                let is_complete = self.causal.is_none() || self.progress().is_some();
+                let replica = self.replica.as_ref().filter(|_| is_complete);
+                self.pins.record(newest, || Some((self.layout.epoch, replica?.store().view())));
+                self.pins.keep(&held);
+            }
             Request::Limits(limits) => self.limits = limits,
             Request::Suspects(mut suspects) => {
                 suspects.remove(&self.id);
@@ -229,12 +241,26 @@ impl<E: Engine> Node<E> {
 
     /// Gives the replica a question that this node or a peer has routed to it.
     fn serve(&mut self, from: NodeId, question: Question, now: Instant, out: &mut Out<Self>) {
+        if let Ask::PageAtCut { cut, end, is_serial } = question.ask {
+            let told = self.page_at(cut, &KeyRange { start: question.key, end }, is_serial);
+            return self.answer(from, question.id, told, now, out);
+        }
         let Some(replica) = &mut self.replica else {
             return self.answer(from, question.id, Told::Moved, now, out);
         };
         self.last_id += 1;
         self.serving.insert(self.last_id, (from, question.id));
         replica.ask(Question { id: self.last_id, ..question }, self.limits, now, out);
+    }
+
+    /// Reads a pinned state. Under another layout the state may lack keys that the asking node expects here.
+    fn page_at(&self, cut: u64, range: &KeyRange, is_serial: bool) -> Told {
+        match self.pins.at(cut).and_then(Option::as_ref).zip(self.store()) {
+            Some(((epoch, view), store)) if *epoch == self.layout.epoch => {
+                store.checked(Page::read(view, range, is_serial)).map_or(Told::Unknown, Told::Page)
+            }
+            _ => Told::Refused(Refusal::NoReplica(Vec::new())),
+        }
     }
 
     /// Returns an answer to the router that asked.

@@ -8,8 +8,10 @@ use quorate_engine::{Engine, EngineError, EngineRead};
 use quorate_paxos::Ballot;
 use quorate_paxos::registers::{self, Register};
 use quorate_quorum::{Digest, KeyRange, Write};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 /// The most keys of a page.
 const KEYS: usize = 1_000;
@@ -135,13 +137,39 @@ pub fn export(
 /// # Errors
 /// The entry does not come from [`export`].
 pub fn import(engine: &mut impl Engine, entry: &Bytes) -> Result<(), DecodeError> {
+    decode_entry(entry)?;
+    storage::apply(engine, entry)
+}
+
+/// The position of an entry in a backup. The entries that [`export`] returns, first the plain and then the serial ones, have ascending positions.
+///
+/// # Errors
+/// As [`import`].
+pub fn entry_position(entry: &Bytes) -> Result<Bytes, DecodeError> {
     let from = &mut Input::shared(entry);
     let is_serial = from.take(1)? == [storage::ACCEPTED_ENTRY];
-    if is_serial {
-        Bytes::read_from(from)?;
-        Record::decode(&entry.slice(entry.len() - from.remaining()..), true)?;
-    } else if !matches!(wire::decode_write(entry)?, Write::State(..)) {
-        return Err(DecodeError::NotCanonical);
+    Ok(storage::prefixed(u8::from(is_serial), &Bytes::read_from(from)?).into())
+}
+
+/// The hashed key of an entry in a backup, and its value at a time of day.
+///
+/// # Errors
+/// As [`import`].
+pub fn entry_value(entry: &Bytes, now: Duration) -> Result<(Bytes, Option<Value>), DecodeError> {
+    Ok(match decode_entry(entry)? {
+        (key, Record::Plain(state)) => (key, state.value(now).map(Cow::into_owned)),
+        (key, Record::Serial(_, register)) => (key, register.value().cloned()),
+    })
+}
+
+fn decode_entry(entry: &Bytes) -> Result<(Bytes, Record), DecodeError> {
+    let from = &mut Input::shared(entry);
+    if from.take(1)? == [storage::ACCEPTED_ENTRY] {
+        let key = Bytes::read_from(from)?;
+        return Ok((key, Record::decode(&entry.slice(entry.len() - from.remaining()..), true)?));
     }
-    storage::apply(engine, entry)
+    match wire::decode_write(entry)? {
+        Write::State(key, state) => Ok((key, Record::Plain(state))),
+        _ => Err(DecodeError::NotCanonical),
+    }
 }

@@ -11,6 +11,8 @@
 //! | the state of a channel | is recorded by its receiver | follows from what both ends have sent and received |
 //! | costs | one marker per channel; a lost message delays all later ones | one number per message; a history of messages |
 //!
+//! The module [`cut`] has the form of Lai-Yang that a cluster uses for its backups.
+//!
 //! # The promise
 //!
 //! A snapshot is a [`Snapshot`]: a state of every node, and the messages in every channel. It is a *consistent cut*:
@@ -62,6 +64,7 @@
 
 mod application;
 pub mod chandy_lamport;
+pub mod cut;
 pub mod lai_yang;
 pub mod mutants;
 

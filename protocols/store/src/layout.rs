@@ -21,6 +21,7 @@
 //! | `KEYSPACE` | 1, member id | zone, weight and draining, see `keyspace/member_place.rs` |
 //! | `CONFIG` | nothing | the encoded configuration of the consensus group |
 //! | `CONFIG` | 1 | the history id of a restored cluster, see `history_id.rs` |
+//! | `CONFIG` | 2 | the newest cut that the group has recorded, see `cut.rs` |
 //! | `BUCKET` | first user key of a bucket | number of keys in it, see `counter.rs` |
 //! | `GUARD` | guarded prefix | name of its lock |
 //! | `DOWNGRADE` | nothing | layout level and version of the build to which the cluster is downgraded |

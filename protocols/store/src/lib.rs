@@ -67,6 +67,7 @@ mod compare;
 mod count;
 mod counter;
 mod cursor;
+mod cut;
 mod downgrade;
 mod draft;
 mod fingerprint;
@@ -115,6 +116,7 @@ pub use caller::{Caller, Fence, User};
 pub use command::*;
 pub use compare::{Verdict, in_common, judge};
 pub use cursor::{Batch, Cursor, Delivery, Polled, Watch};
+pub use cut::{CUT_LEVEL, CutReader};
 pub use downgrade::{
     CAUSAL_LEVEL, Downgrade, EVENTUAL_LEVEL, KEYSPACE_LEVEL, PARTITION_LEVEL, RIGHTS_LEVEL,
 };
@@ -145,7 +147,7 @@ pub use retention::{AutoCompactor, Retention};
 pub use ring::{Entry, Ring};
 pub use session::{INTERVALS, ORIGINS};
 pub use shard::ShardMap;
-pub use snapshot::{Chunk, InstallError, Installer, Summary, Survey};
+pub use snapshot::{Chunk, ChunkReader, InstallError, Installer, Summary, Survey};
 pub use validate::{MAX_KEY_BYTES, ValidationError};
 pub use view::{KvHash, Size, View};
 pub use watch_index::WatchIndex;

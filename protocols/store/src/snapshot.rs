@@ -77,43 +77,67 @@ impl<V: EngineRead> View<V> {
         if after.is_some() {
             from.push(0); // The smallest key above the cursor.
         }
+        // The fingerprint and the sizes of count buckets are rebuilt by the receiver.
+        let is_rebuilt = |(key, _): &Record| key[0] == META && key.len() > 1;
+        let pairs = self.engine().range(&from, None);
+        let pairs = pairs.filter(|pair| !pair.as_ref().is_ok_and(is_rebuilt));
+        Ok(Chunk::of(pairs, after, max_bytes)?.0)
+    }
+}
+
+impl Chunk {
+    /// Encodes the first of the pairs that follow the cursor `after`. Also returns the pair that was taken and did not fit.
+    ///
+    /// # Errors
+    /// The first error among the pairs.
+    pub fn of<E>(
+        pairs: impl Iterator<Item = Result<Record, E>>,
+        after: Option<&[u8]>,
+        max_bytes: usize,
+    ) -> Result<(Chunk, Option<Record>), E> {
         let mut data = vec![0; HEAD];
-        let (mut pairs, mut done) = (0u32, true);
+        let (mut count, mut next) = (0u32, None);
         let mut cursor = Bytes::copy_from_slice(after.unwrap_or_default());
-        for pair in self.engine().range(&from, None) {
+        for pair in pairs {
             let (key, value) = pair?;
-            if key[0] == META && key.len() > 1 {
-                continue; // The fingerprint and the sizes of count buckets are rebuilt by the receiver.
-            }
-            if pairs > 0 && data.len() + key.len() + value.len() + 8 > max_bytes {
-                done = false;
+            if count > 0 && data.len() + key.len() + value.len() + 8 > max_bytes {
+                next = Some((key, value));
                 break;
             }
             data.put_u32(key.len() as u32);
             data.put_u32(value.len() as u32);
             data.extend_from_slice(&key);
             data.extend_from_slice(&value);
-            pairs += 1;
+            count += 1;
             cursor = key;
         }
+        let done = next.is_none();
         (data[0], data[1]) = (FORMAT, u8::from(done));
-        data[2..6].copy_from_slice(&pairs.to_be_bytes());
+        data[2..6].copy_from_slice(&count.to_be_bytes());
         data[6..HEAD].copy_from_slice(&checksum(after.unwrap_or_default()).to_be_bytes());
         data.put_u64(checksum(&data));
-        Ok(Chunk { data: data.into(), cursor, done })
+        Ok((Chunk { data: data.into(), cursor, done }, next))
     }
 }
 
-/// The position in a sequence of chunks, which the next chunk must continue.
+/// Reads a sequence of chunks, and checks that each continues the previous one.
 #[derive(Debug, Default)]
-struct Sequence {
+pub struct ChunkReader {
     last: Option<Bytes>,
     done: bool,
 }
 
-impl Sequence {
-    /// Returns the pairs of the next chunk. An error changes nothing.
-    fn accept(&mut self, data: &Bytes) -> Result<Pairs, InstallError> {
+impl ChunkReader {
+    /// True after the last chunk.
+    pub fn is_done(&self) -> bool {
+        self.done
+    }
+
+    /// Returns the pairs of the next chunk.
+    ///
+    /// # Errors
+    /// See [`InstallError`]. An error changes nothing.
+    pub fn accept(&mut self, data: &Bytes) -> Result<Vec<Record>, InstallError> {
         if self.done {
             return Err(InstallError::Incomplete);
         }
@@ -157,7 +181,7 @@ pub struct Summary {
 /// Reads chunks for a summary of the state, without storing them, so the state may have any size.
 #[derive(Debug, Default)]
 pub struct Survey {
-    sequence: Sequence,
+    sequence: ChunkReader,
     meta: Option<Meta>,
     keys: u64,
     leases: u64,
@@ -205,7 +229,7 @@ impl Survey {
 #[derive(Debug)]
 pub struct Installer<E: Engine> {
     engine: E,
-    sequence: Sequence,
+    sequence: ChunkReader,
 }
 
 impl<E: Engine> Installer<E> {
@@ -218,7 +242,7 @@ impl<E: Engine> Installer<E> {
             pair?;
             return Err(EngineError("a snapshot is installed into an empty engine".into()).into());
         }
-        Ok(Installer { engine, sequence: Sequence::default() })
+        Ok(Installer { engine, sequence: ChunkReader::default() })
     }
 
     /// Stores the next chunk, or nothing of it if there is an error. Returns true for the last one.
@@ -256,7 +280,9 @@ impl<E: Engine> Installer<E> {
     }
 }
 
-type Pairs = Vec<(Bytes, Bytes)>;
+/// A key of the engine with its value.
+type Record = (Bytes, Bytes);
+type Pairs = Vec<Record>;
 
 /// The pairs of a chunk, the checksum of the cursor before it, and whether it is the last one.
 fn parse(data: &Bytes) -> Result<(Pairs, u64, bool), InstallError> {

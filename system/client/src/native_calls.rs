@@ -2,6 +2,7 @@
 
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::backup_client::BackupClient;
+use quorate_wire::native::v1::cut_client::CutClient;
 use tonic::Streaming;
 
 use crate::call::Kind;
@@ -53,7 +54,36 @@ calls! {
 }
 
 impl Client {
-    /// Streams the backup of an eventual keyspace.
+    /// Begins a cut: one consistent state of all keyspaces. The stream has one response, and the cut ends when the stream is dropped.
+    ///
+    /// # Errors
+    /// Any [`Error`]. A cluster below level 10 answers Unimplemented.
+    pub async fn cut_begin(
+        &self,
+        request: pb::CutBeginRequest,
+    ) -> Result<Streaming<pb::CutBeginResponse>, Error> {
+        self.call(Kind::Read, request, |channel, request| async move {
+            CutClient::new(channel).begin(request).await
+        })
+        .await
+    }
+
+    /// Streams keys as they were at a cut.
+    ///
+    /// # Errors
+    /// Any [`Error`]. After Aborted, begin another cut.
+    pub async fn cut_scan(
+        &self,
+        request: pb::CutScanRequest,
+    ) -> Result<Streaming<pb::CutScanResponse>, Error> {
+        let limit = self.options().max_answer_bytes;
+        self.call(Kind::Read, request, |channel, request| async move {
+            CutClient::new(channel).max_decoding_message_size(limit).scan(request).await
+        })
+        .await
+    }
+
+    /// Streams the backup of a keyspace.
     ///
     /// # Errors
     /// Any [`Error`]. A cluster below level 7 answers Unimplemented.

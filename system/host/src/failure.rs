@@ -75,6 +75,14 @@ pub enum Failure {
         /// The number of writes of that actor that the replica has.
         applied: u64,
     },
+    /// A request has passed a cut that this member cannot confirm; certainly not applied.
+    #[error(
+        "this member has not heard of the newest cut and cannot reach a quorum: nothing was applied; ask another member, or try again later"
+    )]
+    UnknownCut,
+    /// The replicas do not have their states at a cut.
+    #[error("the cut has ended, or its replicas have restarted or moved: begin another cut")]
+    CutLost,
     /// A leader is known, but there was no response in time.
     #[error("no answer in time")]
     Timeout,

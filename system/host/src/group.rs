@@ -2,6 +2,7 @@
 
 use crate::View;
 use crate::apply::{ApplyQueue, GroupApplier, Services};
+use crate::cut::PinnedViews;
 use crate::event_buffer::EventBuffer;
 use crate::inbox::Inbox;
 use crate::lease_queries::LeaseQueries;
@@ -35,6 +36,8 @@ pub struct Group {
     pub apply: Arc<ApplyQueue>,
     /// The newest view.
     pub view: Arc<ArcSwap<View>>,
+    /// The views at cuts.
+    pub pins: PinnedViews,
     /// Commands of this member's clients that wait for their responses.
     pub pending: Pending,
     /// Questions about leases that wait for the leader.
@@ -178,12 +181,15 @@ impl OpenState {
         let mut fingerprints = Fingerprints::default();
         fingerprints.note(published.fingerprints);
         let view = published.view;
+        let cut = view.cut().map_err(|error| error.to_string())?;
+        services.cuts.learn(cut);
         let barrier = ReadBarrier::default();
         barrier.release_up_to(view.applied().0);
         let group = Arc::new(Group {
             id,
             inbox,
             apply,
+            pins: PinnedViews::new(cut),
             pending: Pending::new(origin, MAX_PENDING),
             queries: LeaseQueries::default(),
             board: StatusBoard::new(restored),

@@ -67,7 +67,7 @@ impl Host {
         *self.member.history.candidate.get_or_init(|| self.random_member_id())
     }
 
-    fn default_keyspace(&self) -> Host {
+    pub(crate) fn default_keyspace(&self) -> Host {
         Host { member: self.member.clone(), group: self.member.catalogue.clone() }
     }
 }

@@ -170,6 +170,20 @@ impl Host {
         action: Action,
         max_bytes: usize,
     ) -> Result<Outcome, Failure> {
+        if let Some(cut) = self.unrecorded_cut() {
+            // This happens once for each cut. The box keeps the future of all other writes small.
+            Box::pin(self.record_cut(cut, None)).await?;
+        }
+        self.replicate(caller, action, max_bytes).await
+    }
+
+    /// Does the same without regard to cuts.
+    pub(crate) async fn replicate(
+        &self,
+        caller: Caller,
+        action: Action,
+        max_bytes: usize,
+    ) -> Result<Outcome, Failure> {
         let needed = peers::needed(&caller, &action);
         // Most commands need level 1, and computing the cluster's level costs more.
         let level = if needed > 1 { self.level() } else { needed };

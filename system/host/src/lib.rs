@@ -34,6 +34,7 @@ mod catalogue;
 mod clock;
 mod compare;
 mod core;
+mod cut;
 mod delayed;
 pub mod etcd;
 mod event_buffer;
@@ -72,6 +73,7 @@ mod watch_index;
 
 pub use audit::AuditCheckpoint;
 pub use compare::Comparison;
+pub use cut::HeldCut;
 pub use event_buffer::{EncodedEvent, EventBuffer};
 pub use failure::Failure;
 pub use group::MAX_PENDING;
@@ -340,11 +342,16 @@ impl Host {
         self.member.services.fatal.reason().unwrap_or_default()
     }
 
-    /// Fails requests that have waited too long, in all keyspaces. Call it several times a second.
+    /// Fails requests that have waited too long, and drops the pins of cuts that nobody holds, in all keyspaces. Call it several times a second.
     pub fn expire(&self) {
         for group in self.member.groups.all() {
             let failed = group.expire(Instant::now(), self.member.patience);
             self.member.services.stats.failed_proposals.add(failed as u64);
+            group.pins.with(|pins| {
+                if !pins.is_empty() {
+                    pins.keep(&self.member.services.cuts.held());
+                }
+            });
         }
     }
 

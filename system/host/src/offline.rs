@@ -91,7 +91,7 @@ impl Source {
         if read.is_ok() && head.get(at..at + magic.len()) == Some(&magic) {
             return Ok(Source::Etcd(EtcdFile::open(path)?));
         }
-        if head.starts_with(CLUSTER_MAGIC) {
+        if head.starts_with(CLUSTER_MAGIC) || head.starts_with(crate::backup::INCREMENT_MAGIC) {
             return Ok(Source::Cluster(ClusterFile::open(path)?));
         }
         Ok(Source::Backup(BackupFile::open(path)?))

@@ -23,6 +23,13 @@ impl crate::Host {
         }
         self.member.services.replicas.shorten(dependencies);
     }
+
+    /// The token of a session for its client, with the newest cut of this member.
+    pub fn session_token(&self, session: &SharedSession) -> SessionToken {
+        self.shorten(session);
+        let token = session.lock().token().clone();
+        token.with_cut(self.member.services.cuts.known().for_token())
+    }
 }
 
 impl SharedSession {
@@ -37,7 +44,7 @@ impl SharedSession {
         session.expect("a new token belongs to no other cluster")
     }
 
-    /// Continues the session of a token in the cluster with this [history id](crate::Host::history_id).
+    /// Continues the session of a token in the cluster with this [history id](crate::Host::history_id). The caller [confirms](crate::Host::confirm_cut) the token's cut.
     ///
     /// # Errors
     /// The token comes from another cluster, or from before a restore.
@@ -46,7 +53,9 @@ impl SharedSession {
         token: &SessionToken,
         guarantees: Guarantees,
     ) -> Result<SharedSession, SessionError> {
-        let session = Arc::new(Mutex::new(Session::resume(history, token, guarantees)?));
+        // Causal keyspaces store the dependencies of a session with its writes, and the cut is no dependency.
+        let token = token.clone().with_cut(0);
+        let session = Arc::new(Mutex::new(Session::resume(history, &token, guarantees)?));
         Ok(SharedSession { session, wait: SharedSession::DEFAULT_WAIT })
     }
 

@@ -245,12 +245,14 @@ fn run<D: Disk>(
         opened;
     let directory = Arc::new(directory);
     let mut dice = Dice::new(random_incarnation().map_err(|error| error.to_string())?);
+    let cuts = Arc::<crate::cut::Cuts>::default();
     let services = Arc::new(Services {
         gossip: SharedGossip::new(identity.id, dice.fork(3)),
         stats: Arc::default(),
         catalogue: Arc::default(),
-        replicas: Arc::default(),
-        calls: Arc::default(),
+        calls: Arc::new(crate::peers::Calls::new(cuts.clone())),
+        replicas: Arc::new(replicas::Replicas::new(cuts.clone())),
+        cuts,
         tokens: Arc::default(),
         checkpoints: Arc::default(),
         slow: SlowLog::new(options.slow_apply),

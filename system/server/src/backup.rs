@@ -1,15 +1,16 @@
-//! `quorate.v1.Backup`: streams the backup of an eventual keyspace.
+//! `quorate.v1.Backup`: streams the backup of a keyspace.
 
-use crate::service::Service;
-use crate::{audit, errors};
+use crate::cut::pace::Pace;
+use crate::cut::{Reader, Responses, Source};
+use crate::{ETCD_VERSION, errors};
 use bytes::Bytes;
-use quorate_host::backup::EventualWriter;
+use quorate_host::backup::{self, EventualWriter, Stopped};
 use quorate_host::eventual::Eventual;
-use quorate_host::{Failure, GroupId};
+use quorate_host::{Failure, GroupId, View};
 use quorate_store::PARTITION_LEVEL;
 use quorate_wire::native::v1 as pb;
+use quorate_wire::native::v1::backup_client::BackupClient;
 use quorate_wire::native::v1::backup_server::Backup;
-use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
@@ -18,74 +19,103 @@ use tonic::{Request, Response, Status};
 const BLOB_BYTES: usize = 64 << 10;
 
 /// The service.
-pub struct BackupService(pub Arc<Service>);
+pub struct BackupService(pub Reader);
 
-type Part = Result<pb::BackupSaveResponse, Status>;
+type Sender = mpsc::Sender<Result<pb::BackupSaveResponse, Status>>;
 
 #[tonic::async_trait]
 impl Backup for BackupService {
-    type SaveStream = ReceiverStream<Part>;
+    type SaveStream = Responses<pb::BackupSaveResponse>;
 
     async fn save(
         &self,
         request: Request<pb::BackupSaveRequest>,
     ) -> Result<Response<Self::SaveStream>, Status> {
-        let (id, level) = (request.into_inner().keyspace, self.0.host.level());
+        let pb::BackupSaveRequest { keyspace: id, cut } = *request.get_ref();
+        let host = &self.0.service.host;
+        let level = host.level();
         if level < PARTITION_LEVEL {
             return Err(Status::unimplemented(format!(
                 "quorate: backups of eventual keyspaces need level {PARTITION_LEVEL}, and the cluster has level {level}: upgrade all members"
             )));
         }
-        let catalogue = self.0.linearizable().await?;
-        let keyspace = catalogue.keyspaces().get(id);
-        let Some(keyspace) = keyspace.filter(|it| it.kind.is_leaderless()) else {
-            return Err(Status::not_found(format!(
-                "quorate: no eventual keyspace has the id {id}: `quorate keyspace list` shows those that exist"
-            )));
+        let keyspace = self.0.keyspace(id).await?;
+        let source = match host.eventual(GroupId(id)) {
+            Some(replicas) if cut == 0 => Source::Replicas(Box::new(replicas)),
+            _ => self.0.source(&keyspace, cut).await?,
         };
-        audit::note_keyspace(&keyspace.name);
-        let Some(eventual) = self.0.host.eventual(GroupId(id)) else {
-            return Err(Status::unavailable(format!(
-                "quorate: keyspace {:?} is being opened at this member: try again",
-                keyspace.name
-            )));
-        };
-        let (sender, receiver) = mpsc::channel(1);
-        tokio::spawn(async move {
-            if let Err(status) = stream(&eventual, &sender).await {
-                // The client may have gone away.
-                let _ = sender.send(Err(status)).await;
+        let (pace, (sender, receiver)) = (Pace::new(host.clone()), mpsc::channel(1));
+        match source {
+            Source::Here(view) => tokio::task::spawn_blocking(move || strong(&view, pace, &sender)),
+            Source::Replicas(replicas) => tokio::spawn(async move {
+                if let Err(status) = leaderless(&replicas, pace, &sender).await {
+                    // The client may have gone away.
+                    let _ = sender.send(Err(status)).await;
+                }
+            }),
+            Source::Elsewhere => {
+                let call =
+                    |keeper, request| async { BackupClient::new(keeper).save(request).await };
+                let stream = self.0.forward(&keyspace, &request, call).await?;
+                return Ok(Response::new(Box::pin(stream)));
             }
-        });
-        Ok(Response::new(ReceiverStream::new(receiver)))
+        };
+        Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 }
 
-/// Sends the backup. The next page of entries is read when the client has taken the previous one.
-async fn stream(eventual: &Eventual, sender: &mpsc::Sender<Part>) -> Result<(), Status> {
+/// Sends the backup of a view. Blocks.
+fn strong(view: &View, mut pace: Pace, sender: &Sender) {
+    let send = |blob, remaining_bytes| {
+        std::thread::sleep(pace.pause());
+        let version = ETCD_VERSION.to_owned();
+        let sent =
+            sender.blocking_send(Ok(pb::BackupSaveResponse { blob, remaining_bytes, version }));
+        pace.resume();
+        sent.map_err(drop)
+    };
+    if let Err(Stopped::State(why)) = backup::write_once(view, send) {
+        // The client may have gone away.
+        let _ = sender.blocking_send(Err(Status::internal(why)));
+    }
+}
+
+/// Sends the backup of a leaderless keyspace. The next page of entries is read when the client has taken the previous one.
+async fn leaderless(replicas: &Eventual, mut pace: Pace, sender: &Sender) -> Result<(), Status> {
     let (mut writer, mut next) = (EventualWriter::default(), Some(Bytes::new()));
     while let Some(cursor) = next {
         let entries;
-        (entries, next) = eventual.export(cursor).await.map_err(|failure| failed(&failure))?;
-        send(writer.entries(entries), sender).await?;
+        (entries, next) = replicas.export(cursor).await.map_err(failed)?;
+        let (bytes, pause) = (writer.entries(entries), pace.pause());
+        if !pause.is_zero() {
+            tokio::time::sleep(pause).await;
+        }
+        send(bytes, sender).await?;
+        pace.resume();
     }
     send(writer.finish(), sender).await
 }
 
-async fn send(mut bytes: Bytes, sender: &mpsc::Sender<Part>) -> Result<(), Status> {
+async fn send(mut bytes: Bytes, sender: &Sender) -> Result<(), Status> {
     while !bytes.is_empty() {
         let blob = bytes.split_to(bytes.len().min(BLOB_BYTES));
-        let sent = sender.send(Ok(pb::BackupSaveResponse { blob })).await;
-        sent.map_err(|_| Status::cancelled("the client closed the stream"))?;
+        let sent = sender.send(Ok(pb::BackupSaveResponse { blob, ..Default::default() })).await;
+        sent.map_err(|_| closed())?;
     }
     Ok(())
 }
 
-fn failed(failure: &Failure) -> Status {
+/// The error that ends the work for a client that has gone away.
+pub fn closed() -> Status {
+    Status::cancelled("the client closed the stream")
+}
+
+/// The error for a failed export of a leaderless keyspace.
+pub fn failed(failure: Failure) -> Status {
     if matches!(failure, Failure::Timeout) {
         return Status::unavailable(
             "quorate: too few replicas answer to find every acknowledged write: start the members that `quorate node suspicion` names",
         );
     }
-    errors::failed(failure)
+    errors::failed(&failure)
 }

@@ -476,7 +476,8 @@ pub fn failed(failure: &Failure) -> Status {
             not_capable()
         }
         Failure::Full { .. } => Status::resource_exhausted(format!("quorate: {failure}")),
-        Failure::NotServed | Failure::MissingWrite { .. } => {
+        Failure::CutLost => Status::aborted(format!("quorate: {failure}")),
+        Failure::NotServed | Failure::UnknownCut | Failure::MissingWrite { .. } => {
             let status = Status::unavailable(format!("quorate: {failure}"));
             quorate_wire::failure::attach(&status, &quorate_wire::failure::of_code(&status, true))
         }

@@ -26,6 +26,7 @@ mod config;
 mod configuration;
 mod consul;
 pub mod convert;
+mod cut;
 mod data;
 mod discovery;
 mod errors;

@@ -1,6 +1,7 @@
 //! Routes each gRPC call to the services of its keyspace, after it has identified the caller.
 
 use crate::access::caller;
+use crate::keyspace::forward::{CUT, cut_in};
 use crate::keyspace::{Destination, Keyspaces, Target};
 use crate::services::Services;
 use crate::{errors, session};
@@ -24,7 +25,17 @@ pub struct Router {
 impl Router {
     /// Responds to a call.
     pub async fn answer(&self, request: Request<Body>) -> Response<Body> {
-        caller::authorize(&self.services.service, request, |request| self.pass(request)).await
+        let (service, cut) = (&self.services.service, cut_in(request.headers()));
+        if let Some(cut) = cut
+            && let Err(failure) = service.host.confirm_cut(cut).await
+        {
+            return not_applied(&errors::failed(&failure));
+        }
+        let mut response = caller::authorize(service, request, |request| self.pass(request)).await;
+        if cut.is_some() {
+            response.headers_mut().insert(CUT, service.host.cut().into());
+        }
+        response
     }
 
     async fn pass(&self, mut request: Request<Body>) -> Response<Body> {

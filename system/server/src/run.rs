@@ -28,6 +28,7 @@ use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
 use quorate_wire::native::v1::backup_server::BackupServer;
+use quorate_wire::native::v1::cut_server::CutServer;
 use quorate_wire::native::v1::gossip_server::GossipServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
@@ -330,7 +331,9 @@ fn router(
     let keyspace = KeyspaceServer::new(KeyspaceService::new(service.clone(), members.clone()));
     let placement = PlacementServer::new(PlacementService(service.clone()));
     let gossip = GossipServer::new(GossipService(service.clone()));
-    let backup = BackupServer::new(BackupService(service.clone()));
+    let reader = crate::cut::Reader { service: service.clone(), members: members.clone() };
+    let backup = BackupServer::new(BackupService(reader.clone()));
+    let cut = CutServer::new(crate::cut::CutService::new(reader));
     let health = HealthServer::new(HealthService::from_health_reporter(health.clone()));
     let reflect = || {
         tonic_reflection::server::Builder::configure()
@@ -348,6 +351,7 @@ fn router(
         .add_service(placement.max_decoding_message_size(limit))
         .add_service(gossip.max_decoding_message_size(limit))
         .add_service(backup.max_decoding_message_size(limit))
+        .add_service(cut.max_decoding_message_size(limit))
         .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)

@@ -29,6 +29,7 @@ pub async fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSes
     let history = service.host.agreed_history_id().await;
     let history = history.map_err(|failure| errors::failed(&failure))?;
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
+    service.host.confirm_cut(token.cut()).await.map_err(|failure| errors::failed(&failure))?;
     if let Some(wait) = text(SESSION_WAIT_METADATA) {
         let wait = checked_wait(SESSION_WAIT_METADATA, &wait);
         session.wait = wait.map_err(|why| Status::invalid_argument(format!("quorate: {why}")))?;
@@ -68,8 +69,7 @@ fn refused(error: SessionError) -> Status {
 
 /// The token of a session for its client.
 pub fn token(service: &Service, session: &SharedSession) -> String {
-    service.host.shorten(session);
-    session.lock().token().to_string()
+    service.host.session_token(session).to_string()
 }
 
 /// Puts the token of a session into the metadata of a response.

@@ -5,8 +5,8 @@ use crate::binary::{
 };
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use quorate_store::{
-    Conflicts, KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Layout,
-    MemberPlaceChange,
+    Conflicts, CutReader, KeyspaceChange, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange,
+    Layout, MemberPlaceChange,
 };
 
 /// The formats of [`KeyspaceChange::Create`] and [`KeyspaceChange::Alter`]. The second one of each also has the quorums of eventual keyspaces. Builds below
@@ -21,6 +21,8 @@ const MOVE_WITH_READ_REPLICAS: u8 = 21;
 /// The number of shards follows, and then the creation or the alteration that it belongs to.
 const WITH_SHARDS: u8 = 30;
 const RETIRE: u8 = 31;
+/// The formats of [`KeyspaceChange::Cut`]: without a reader, with one that holds the cut, and with one that releases it.
+const CUT: [u8; 3] = [40, 41, 42];
 
 fn put_settings(out: &mut BytesMut, settings: &KeyspaceSettings) {
     let KeyspaceSettings { replicas, max_bytes, max_keys, max_leases, max_watchers, .. } = settings;
@@ -209,6 +211,23 @@ fn put_choice(out: &mut BytesMut, format: u8, id: u64, members: &[u64]) {
     put_members(out, members);
 }
 
+fn put_cut(out: &mut BytesMut, number: u64, reader: Option<CutReader>) {
+    let (format, reader) = match reader {
+        None => (CUT[0], None),
+        Some(CutReader::Holds(reader)) => (CUT[1], Some(reader)),
+        Some(CutReader::Releases(reader)) => (CUT[2], Some(reader)),
+    };
+    out.put_u8(format);
+    [number].into_iter().chain(reader).for_each(|number| put_u64(out, number));
+}
+
+fn get_cut(input: &mut Bytes, format: u8) -> Read<KeyspaceChange> {
+    let number = get_u64(input, "number of a cut")?;
+    let reader = (format != CUT[0]).then(|| get_u64(input, "reader of a cut")).transpose()?;
+    let reader = reader.map(if format == CUT[1] { CutReader::Holds } else { CutReader::Releases });
+    Ok(KeyspaceChange::Cut { number, reader })
+}
+
 /// Writes everything but the numbers of shards and of read replicas.
 fn put_rest(out: &mut BytesMut, change: &KeyspaceChange) {
     match change {
@@ -255,6 +274,7 @@ fn put_rest(out: &mut BytesMut, change: &KeyspaceChange) {
             out.put_u8(9);
             put_u64(out, *number);
         }
+        KeyspaceChange::Cut { number, reader } => put_cut(out, *number, *reader),
         KeyspaceChange::Member { id, change } => {
             out.put_u8(10);
             put_u64(out, *id);
@@ -313,6 +333,7 @@ fn get_rest(input: &mut Bytes) -> Read<KeyspaceChange> {
             generation: get_u64(input, "generation")?,
         },
         9 => KeyspaceChange::Adopt { number: get_u64(input, "number of a choice")? },
+        format if CUT.contains(&format) => get_cut(input, format)?,
         10 => {
             KeyspaceChange::Member { id: get_u64(input, "member id")?, change: get_place(input)? }
         }
@@ -388,6 +409,16 @@ mod tests {
             let payload = bytes(&change).freeze();
             assert!(payload[0] >= WITH_SHARDS && change.level() == 10);
             assert_eq!(get_change(&mut payload.clone()), Ok(change));
+        }
+    }
+
+    #[test]
+    fn cuts_are_read_as_they_were_written() {
+        for reader in [None, Some(CutReader::Holds(u64::MAX)), Some(CutReader::Releases(0))] {
+            let change = KeyspaceChange::Cut { number: 300, reader };
+            let payload = bytes(&change).freeze();
+            assert!((0..payload.len()).all(|end| get_change(&mut payload.slice(..end)).is_err()));
+            assert_eq!((change.level(), get_change(&mut payload.clone())), (10, Ok(change)));
         }
     }
 

@@ -92,6 +92,7 @@ impl Catalogue {
             KeyspaceChange::Alter { id, .. } => self.live.contains_key(id),
             KeyspaceChange::Place { .. }
             | KeyspaceChange::Adopt { .. }
+            | KeyspaceChange::Cut { .. }
             | KeyspaceChange::Assign { .. }
             | KeyspaceChange::Finish { .. }
             | KeyspaceChange::Retire { .. }

@@ -36,6 +36,18 @@ fn five_replicas_take_at_most_64_characters() {
 }
 
 #[test]
+fn a_token_carries_the_newest_cut_in_64_characters() {
+    let actors = (0..5).map(|position| (16 * 100 + position + 1, (1 << 28) - 1));
+    let plain = SessionToken::new(7, Dependencies::of(100, writes(actors.chain([(0, 100)]))));
+    let text = plain.clone().with_cut(2_000_000).to_string();
+    assert!(text.len() <= 64, "{text}");
+    let mut token = SessionToken::new(7, Dependencies::revision(0, 9)).with_cut(5);
+    token.merge(&text.parse().unwrap()).unwrap();
+    assert_eq!((token.cut(), token.dependencies().position(0)), (2_000_000, 9));
+    assert_eq!(plain.clone().with_cut(5).with_cut(0), plain);
+}
+
+#[test]
 fn tokens_survive_as_text_and_merge_in_any_order() {
     let dice = &mut Dice::new(1);
     for _ in 0..2_000 {

@@ -60,7 +60,9 @@ impl<E: Engine> Replica<E> {
                 }
                 self.tell(id, Told::Status(self.status()));
             }
-            Ask::InSession { .. } => unreachable!("the question was refused"),
+            Ask::InSession { .. } | Ask::PageAtCut { .. } => {
+                unreachable!("the question was refused")
+            }
         }
     }
 
@@ -96,8 +98,8 @@ impl<E: Engine> Replica<E> {
         let owners = self.layout.owners_of(key);
         let quorums = match ask {
             Ask::Status { .. } => return None,
-            // Only the node of a causal keyspace sends this.
-            Ask::InSession { .. } => return Some(Told::Moved),
+            // Only the node of a causal keyspace sends the first, and the node itself answers the second.
+            Ask::InSession { .. } | Ask::PageAtCut { .. } => return Some(Told::Moved),
             _ if !serves(owners, self.id) => return Some(Told::Moved),
             Ask::Scan { .. } | Ask::Page { .. } => return None,
             Ask::Serial(_) => {

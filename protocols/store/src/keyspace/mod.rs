@@ -99,6 +99,9 @@ pub enum KeyspaceChange {
     /// In the log of a keyspace's own group: the group acts on this choice of members from now on.
     #[allow(missing_docs)]
     Adopt { number: u64 },
+    /// In the log of any group: the group records this cut, unless it has done so before.
+    #[allow(missing_docs)]
+    Cut { number: u64, reader: Option<crate::CutReader> },
     /// Deletes a keyspace with everything in it.
     #[allow(missing_docs)]
     Delete { id: u64 },

@@ -266,6 +266,7 @@ impl KeyspaceChange {
             | KeyspaceChange::Leave { .. }
             | KeyspaceChange::Adopt { .. }
             | KeyspaceChange::Member { .. } => PLACE_LEVEL,
+            KeyspaceChange::Cut { .. } => crate::CUT_LEVEL,
             KeyspaceChange::Assign { .. } | KeyspaceChange::Finish { .. } => PARTITION_LEVEL,
         }
     }

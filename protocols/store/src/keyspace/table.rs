@@ -161,6 +161,7 @@ impl Keyspaces {
                 self.adopted = self.adopted.max(*number);
                 Ok(Changed::Adopted)
             }
+            KeyspaceChange::Cut { .. } => unreachable!("a cut leaves the catalogue as it is"),
             KeyspaceChange::Delete { id } => {
                 let keyspace = self.get_mut(*id)?.clone();
                 self.remove(*id, 0);
@@ -349,6 +350,7 @@ impl<E: Engine> Applier<E> {
         change: &KeyspaceChange,
     ) -> Result<Answer, ReadError> {
         let named = match change {
+            KeyspaceChange::Cut { number, .. } => return Ok(self.record_cut(*number)?),
             KeyspaceChange::Create { members, .. }
             | KeyspaceChange::Place { members, .. }
             | KeyspaceChange::Move { members, .. } => members.as_slice(),

@@ -16,7 +16,8 @@ use quorate_node::{GroupId, LeaseChange, Request, seats};
 use quorate_raft::{self as raft, Entry, Membership};
 use quorate_storage::engine::LsmEngine;
 use quorate_store::{
-    Action, Applier, Command, Engine, EngineError, Fingerprints, MemberChange, Members, Outcome,
+    Action, Applier, Command, CutReader, Engine, EngineError, Fingerprints, KeyspaceChange,
+    MemberChange, Members, Outcome,
 };
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -36,6 +37,8 @@ pub struct Services {
     pub stats: Arc<Stats>,
     /// Wakes the thread that follows the catalogue.
     pub catalogue: Arc<CatalogueSignal>,
+    /// What this member knows of cuts.
+    pub cuts: Arc<crate::cut::Cuts>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<crate::replicas::Replicas>,
     /// The requests between members.
@@ -203,6 +206,9 @@ impl GroupApplier {
                     crate::AuditCheckpoint { member, records, hash, index: entry.index };
                 self.services.checkpoints.push(checkpoint);
             }
+            if let Action::Keyspace(KeyspaceChange::Cut { number, reader }) = command.action {
+                self.pin(number, reader)?;
+            }
             LeaseChange::note(&command.action, entry.term, leases);
             if is_ours && is_promotion(&command.action) {
                 self.services.stats.promoted_learners.count();
@@ -210,6 +216,16 @@ impl GroupApplier {
         }
         if is_ours && command.id.seq != 0 {
             answers.push((command.id.seq, outcome));
+        }
+        Ok(())
+    }
+
+    /// Pins the state after the first entry for a cut. The member learns the cut before any client can see a later write.
+    fn pin(&mut self, cut: u64, reader: Option<CutReader>) -> Result<(), EngineError> {
+        self.services.cuts.note(cut, reader);
+        if cut > self.group.pins.recorded() {
+            self.publish()?;
+            self.group.pins.with(|pins| pins.record(cut, || self.group.view.load_full()));
         }
         Ok(())
     }
@@ -274,6 +290,9 @@ impl GroupApplier {
             let why = format!("the leader's snapshot holds index {index}, not {:?}", meta.last);
             return Err(EngineError(why));
         }
+        let cut = self.applier.cut()?;
+        self.services.cuts.learn(cut);
+        self.group.pins.with(|pins| pins.skip_to(cut));
         self.has_leftovers = true;
         self.fingerprints().clear();
         self.services.tokens.forget_all();

@@ -6,15 +6,20 @@
 //! contents: the number of keyspaces u32, then for each of them
 //!         the bytes of its backup u64, the bytes of its description u32, and the description,
 //!         which is a message quorate.v1.KeyspaceInfo
+//!         after the keyspaces, the origin (`chain.rs`)
 //! zeros, then the position of the contents u64, up to a multiple of 512
 //! SHA-256 of everything before    32 bytes
 //! ```
 //!
 //! Numbers are little-endian. The contents come last, because the size of a backup is known when it ends. So a backup
 //! of any size is written in one pass.
+//!
+//! An incremental backup begins with "quorate-backup 4", and has an increment (`increment.rs`) for each keyspace.
 
+use super::chain::Origin;
+use super::increment::{Format, Layer};
 use super::read::{BackupError, BackupFile, Progress};
-use super::{BLOCK, CHECKSUM, CLUSTER_MAGIC};
+use super::{BLOCK, CHECKSUM, CLUSTER_MAGIC, INCREMENT_MAGIC};
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message as _;
 use quorate_store::{Keyspace, KeyspaceKind};
@@ -40,6 +45,7 @@ pub struct ClusterWriter<W> {
     began: u64,
     count: u32,
     contents: Vec<u8>,
+    origin: Origin,
 }
 
 impl<W: Write> ClusterWriter<W> {
@@ -48,9 +54,19 @@ impl<W: Write> ClusterWriter<W> {
     /// # Errors
     /// When `out` fails, as in the other methods.
     pub fn new(out: W) -> io::Result<ClusterWriter<W>> {
+        ClusterWriter::with_origin(out, Origin::default())
+    }
+
+    /// Begins a file that names its cluster. If the origin has a base, the caller writes increments.
+    ///
+    /// # Errors
+    /// See [`ClusterWriter::new`].
+    pub fn with_origin(out: W, origin: Origin) -> io::Result<ClusterWriter<W>> {
+        let magic = if origin.base.is_some() { INCREMENT_MAGIC } else { CLUSTER_MAGIC };
         let (sum, contents) = (Sha256::new(), Vec::new());
-        let mut writer = ClusterWriter { out, sum, written: 0, began: 0, count: 0, contents };
-        writer.write(CLUSTER_MAGIC)?;
+        let mut writer =
+            ClusterWriter { out, sum, written: 0, began: 0, count: 0, contents, origin };
+        writer.write(magic)?;
         writer.began = writer.written;
         Ok(writer)
     }
@@ -87,6 +103,7 @@ impl<W: Write> ClusterWriter<W> {
         self.write(&self.count.to_le_bytes())?;
         let contents = std::mem::take(&mut self.contents);
         self.write(&contents)?;
+        self.write(&self.origin.encode())?;
         let end = self.written as usize + POSITION;
         self.write(&vec![0; end.next_multiple_of(BLOCK) - end])?;
         self.write(&position.to_le_bytes())?;
@@ -101,13 +118,13 @@ impl<W: Write> ClusterWriter<W> {
 pub struct SavedKeyspace {
     /// Its name, id, kind and settings. The default keyspace has the id 0.
     pub info: KeyspaceInfo,
-    start: u64,
-    length: u64,
+    /// Its part of this file, and for an increment then its parts of the earlier files.
+    pub(super) layers: Vec<Layer>,
 }
 
 /// An open backup of several keyspaces.
 #[derive(Debug)]
-pub struct ClusterFile(BackupFile);
+pub struct ClusterFile(pub(super) BackupFile);
 
 impl ClusterFile {
     /// Opens a file and checks that it begins like a backup of several keyspaces.
@@ -115,7 +132,7 @@ impl ClusterFile {
     /// # Errors
     /// When the file cannot be read or is something else.
     pub fn open(path: &Path) -> Result<ClusterFile, BackupError> {
-        BackupFile::open_as(path, CLUSTER_MAGIC).map(ClusterFile)
+        BackupFile::open_as(path, &[CLUSTER_MAGIC, INCREMENT_MAGIC]).map(ClusterFile)
     }
 
     /// The size of the whole file in bytes.
@@ -123,26 +140,45 @@ impl ClusterFile {
         self.0.size()
     }
 
-    /// Verifies the checksum at the end of the file and returns it.
+    /// Verifies the checksum at the end of the file and returns it. For an increment, the earlier files are verified too.
     ///
     /// # Errors
     /// When the file was cut short or changed.
     pub fn verify(&mut self, progress: Progress) -> Result<[u8; CHECKSUM], BackupError> {
-        self.0.verify(progress)
+        let sum = self.0.verify(progress)?;
+        for mut base in self.bases()? {
+            base.0.verify(progress)?;
+        }
+        Ok(sum)
     }
 
     /// The keyspaces in the file.
     ///
     /// # Errors
-    /// When their list is malformed.
+    /// When their list is malformed, or an increment lacks an earlier file.
     pub fn keyspaces(&mut self) -> Result<Vec<SavedKeyspace>, BackupError> {
+        let (mut keyspaces, _) = self.contents()?;
+        for (depth, mut base) in self.bases()?.into_iter().enumerate() {
+            let (older, _) = base.contents()?;
+            // A keyspace that a file lacks begins empty in the next increment.
+            for saved in keyspaces.iter_mut().filter(|saved| saved.layers.len() == depth + 1) {
+                saved.layers.extend_from_slice(layers_of(&older, &saved.info));
+            }
+        }
+        Ok(keyspaces)
+    }
+
+    /// The keyspaces with their parts of this file, and the origin of the file.
+    pub(super) fn contents(&mut self) -> Result<(Vec<SavedKeyspace>, Origin), BackupError> {
+        let is_increment = self.0.read_at(0, INCREMENT_MAGIC.len())? == INCREMENT_MAGIC;
         let end = self.0.content_bytes().saturating_sub(POSITION as u64);
         let position = Bytes::from(self.0.read_at(end, POSITION)?).get_u64_le();
         let malformed = |file: &BackupFile| file.malformed("its list of keyspaces cannot be read");
         let length = end.checked_sub(position).filter(|length| *length <= MAX_CONTENTS);
         let Some(length) = length else { return Err(malformed(&self.0)) };
         let contents = self.0.read_at(position, length as usize)?;
-        read_contents(contents.into(), position).ok_or_else(|| malformed(&self.0))
+        read_contents(contents.into(), position, &self.0.path, is_increment)
+            .ok_or_else(|| malformed(&self.0))
     }
 
     /// The backup of one of the keyspaces.
@@ -150,7 +186,26 @@ impl ClusterFile {
     /// # Errors
     /// When the file cannot be read.
     pub fn backup(&self, keyspace: &SavedKeyspace) -> Result<BackupFile, BackupError> {
-        self.0.part(keyspace.start, keyspace.length)
+        let mut backup = keyspace.layers[0].open()?;
+        if keyspace.layers[0].format == Format::Increment {
+            backup.layers.clone_from(&keyspace.layers);
+        }
+        Ok(backup)
+    }
+}
+
+/// The layers of a keyspace among those of a file; none if the file lacks the keyspace.
+pub(super) fn layers_of<'a>(all: &'a [SavedKeyspace], info: &KeyspaceInfo) -> &'a [Layer] {
+    let found = all.iter().find(|saved| (saved.info.id, saved.info.kind) == (info.id, info.kind));
+    found.map_or(&[], |saved| &saved.layers)
+}
+
+/// The format of a keyspace's whole backup.
+pub(super) fn format_of(info: &KeyspaceInfo) -> Format {
+    if KeyspaceKind::from(info.kind()).is_leaderless() {
+        Format::Leaderless
+    } else {
+        Format::Strong
     }
 }
 
@@ -182,7 +237,12 @@ pub(crate) fn described(info: &KeyspaceInfo) -> Result<Keyspace, String> {
 }
 
 /// Reads the list of keyspaces, whose backups must fill the file up to `end`.
-fn read_contents(mut contents: Bytes, end: u64) -> Option<Vec<SavedKeyspace>> {
+fn read_contents(
+    mut contents: Bytes,
+    end: u64,
+    path: &Path,
+    is_increment: bool,
+) -> Option<(Vec<SavedKeyspace>, Origin)> {
     let mut start = CLUSTER_MAGIC.len() as u64;
     let mut keyspaces = Vec::new();
     for _ in 0..contents.try_get_u32_le().ok()? {
@@ -192,10 +252,13 @@ fn read_contents(mut contents: Bytes, end: u64) -> Option<Vec<SavedKeyspace>> {
             return None;
         }
         let info = KeyspaceInfo::decode(contents.split_to(info)).ok()?;
-        keyspaces.push(SavedKeyspace { info, start, length });
+        let format = if is_increment { Format::Increment } else { format_of(&info) };
+        let layers = vec![Layer { path: path.to_owned(), start, length, format }];
+        keyspaces.push(SavedKeyspace { info, layers });
         start = start.checked_add(length)?;
     }
-    (start == end && !keyspaces.is_empty()).then_some(keyspaces)
+    let origin = Origin::decode(contents, is_increment)?;
+    (start == end && !keyspaces.is_empty()).then_some((keyspaces, origin))
 }
 
 #[cfg(test)]
@@ -224,7 +287,9 @@ mod tests {
         let found = file.keyspaces().unwrap();
         let found: Vec<_> = found
             .iter()
-            .map(|saved| (saved.info.id, &saved.info.name[..], saved.info.keys, saved.length))
+            .map(|saved| {
+                (saved.info.id, &saved.info.name[..], saved.info.keys, saved.layers[0].length)
+            })
             .collect();
         assert_eq!(found, [(0, "default", None, 800), (3, "orders", None, 800)]);
 

@@ -12,6 +12,7 @@
 //!
 //! Numbers are little-endian. The checksums of the entries protect a restore that skips the SHA-256.
 
+use super::increment::Records;
 use super::{BLOCK, BackupError, BackupFile, Progress};
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_store::{EngineError, InstallError, checksum};
@@ -72,6 +73,26 @@ impl EventualWriter {
     }
 }
 
+fn unknown_format() -> InstallError {
+    let why = "an eventual keyspace has an unknown format: use the build that saved it";
+    EngineError(why.to_owned()).into()
+}
+
+/// Checks a frame and returns its entry. The first and the last frame have none.
+pub(super) fn entry_in(frame: &Bytes, is_first: bool) -> Result<Option<Bytes>, InstallError> {
+    if is_first && *frame != header() {
+        return Err(unknown_format());
+    }
+    if is_first || frame.is_empty() {
+        return Ok(None);
+    }
+    let entry = frame.slice(frame.len().min(4)..);
+    if !frame.starts_with(&crc32c::crc32c(&entry).to_le_bytes()) {
+        return Err(InstallError::Malformed("the checksum of a key does not match"));
+    }
+    Ok(Some(entry))
+}
+
 impl BackupFile {
     /// Passes the entries in the backup of an eventual keyspace to `take`, and returns their number.
     ///
@@ -82,20 +103,16 @@ impl BackupFile {
         progress: Progress,
         mut take: impl FnMut(&Bytes) -> Result<(), EngineError>,
     ) -> Result<u64, BackupError> {
+        if !self.layers.is_empty() {
+            return Records::open(&self.layers)?.entries(progress, take);
+        }
         let is_known = self.read_at(0, MAGIC.len())? == MAGIC;
         let (mut is_first, mut count) = (true, 0);
         self.chunks(progress, |frame| {
-            if std::mem::take(&mut is_first) {
-                if !is_known || *frame != header() {
-                    let why =
-                        "an eventual keyspace has an unknown format: use the build that saved it";
-                    return Err(EngineError(why.to_owned()).into());
-                }
-            } else if !frame.is_empty() {
-                let entry = frame.slice(frame.len().min(4)..);
-                if !frame.starts_with(&crc32c::crc32c(&entry).to_le_bytes()) {
-                    return Err(InstallError::Malformed("the checksum of a key does not match"));
-                }
+            if !is_known {
+                return Err(unknown_format());
+            }
+            if let Some(entry) = entry_in(frame, std::mem::take(&mut is_first))? {
                 take(&entry)?;
                 count += 1;
             }

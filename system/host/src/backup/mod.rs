@@ -13,14 +13,19 @@
 //!
 //! [`write()`] makes a backup from a view; [`BackupFile`] checks and reads it. [`ClusterWriter`] puts the backups of
 //! several keyspaces into one file, which [`ClusterFile`] reads. [`EventualWriter`] makes the backup of an eventual keyspace.
+//! [`IncrementWriter`] keeps only what differs from an earlier file, its [`Base`].
 
+mod chain;
 mod cluster;
 mod eventual;
+mod increment;
 mod read;
 
+pub use chain::{Base, Origin};
 pub(crate) use cluster::described;
 pub use cluster::{ClusterFile, ClusterWriter, SavedKeyspace, describe};
 pub use eventual::EventualWriter;
+pub use increment::IncrementWriter;
 pub(crate) use read::hexadecimal;
 pub use read::{BackupError, BackupFile, Progress};
 
@@ -33,6 +38,9 @@ pub const MAGIC: &[u8] = b"quorate-backup 1\n";
 
 /// The first bytes of every backup of several keyspaces.
 pub const CLUSTER_MAGIC: &[u8] = b"quorate-backup 2\n";
+
+/// The first bytes of every incremental backup.
+pub const INCREMENT_MAGIC: &[u8] = b"quorate-backup 4\n";
 
 /// Content is padded to a multiple of this, in bytes.
 pub const BLOCK: usize = 512;
@@ -77,7 +85,7 @@ impl<S: FnMut(Bytes, u64) -> Result<(), ()>> Writer<S> {
 
     fn blob(&mut self, blob: Bytes) -> Result<(), Stopped> {
         self.written += blob.len() as u64;
-        (self.send)(blob, self.total - self.written).map_err(|()| Stopped::Reader)
+        (self.send)(blob, self.total.saturating_sub(self.written)).map_err(|()| Stopped::Reader)
     }
 
     fn finish(mut self) -> Result<(), Stopped> {
@@ -101,6 +109,22 @@ pub fn write(view: &View, send: impl FnMut(Bytes, u64) -> Result<(), ()>) -> Res
         length += 4 + chunk.len();
         Ok(())
     })?;
+    write_of_length(view, length, send)
+}
+
+/// Writes a backup of the view in one pass. The numbers that `send` gets are only estimates.
+pub fn write_once(
+    view: &View,
+    send: impl FnMut(Bytes, u64) -> Result<(), ()>,
+) -> Result<(), Stopped> {
+    write_of_length(view, (view.size().total + 16 * view.keys()) as usize, send)
+}
+
+fn write_of_length(
+    view: &View,
+    length: usize,
+    send: impl FnMut(Bytes, u64) -> Result<(), ()>,
+) -> Result<(), Stopped> {
     let mut writer = Writer {
         send,
         sum: Sha256::new(),

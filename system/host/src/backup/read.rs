@@ -4,6 +4,7 @@
 //! therefore reported as such, and not by an error that its random bytes happen to cause. That is
 //! worth reading the file twice.
 
+use super::increment::{Layer, Records, sum_of};
 use super::{BLOCK, CHECKSUM, MAGIC};
 use bytes::Bytes;
 use quorate_store::{InstallError, Summary, Survey};
@@ -63,6 +64,16 @@ pub enum BackupError {
         /// Why.
         what: String,
     },
+    /// The earlier backup that an increment needs cannot be used.
+    #[error("{path} is an increment, and needs {base}: {what}")]
+    Base {
+        /// The increment.
+        path: PathBuf,
+        /// Where the earlier backup was when the increment was saved.
+        base: PathBuf,
+        /// What is wrong.
+        what: String,
+    },
     /// The caller's progress function ended the work.
     #[error("interrupted")]
     Interrupted,
@@ -74,12 +85,14 @@ pub type Progress<'a> = &'a mut dyn FnMut(u64, u64) -> bool;
 /// An open backup, which is a whole file or a part of one. Each of its methods reads it from the beginning.
 #[derive(Debug)]
 pub struct BackupFile {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     file: BufReader<File>,
     /// Where the backup begins in the file.
     start: u64,
     /// Bytes before the checksum.
     content: u64,
+    /// For a part of an increment: this part, and then those of the same keyspace in the earlier files. Empty otherwise.
+    pub(super) layers: Vec<Layer>,
 }
 
 impl BackupFile {
@@ -88,11 +101,11 @@ impl BackupFile {
     /// # Errors
     /// When the file cannot be read or is not a backup.
     pub fn open(path: &Path) -> Result<BackupFile, BackupError> {
-        BackupFile::open_as(path, MAGIC)
+        BackupFile::open_as(path, &[MAGIC])
     }
 
-    /// Opens a file that begins with `magic` and ends with a checksum.
-    pub(super) fn open_as(path: &Path, magic: &[u8]) -> Result<BackupFile, BackupError> {
+    /// Opens a file that begins with one of `magics` and ends with a checksum.
+    pub(super) fn open_as(path: &Path, magics: &[&[u8]]) -> Result<BackupFile, BackupError> {
         let fail = |source| BackupError::Io { path: path.to_path_buf(), source };
         let other = |what| BackupError::NotABackup { path: path.to_path_buf(), what };
         let mut file = File::open(path).map_err(fail)?;
@@ -102,7 +115,7 @@ impl BackupFile {
         }
         let mut head = Vec::new();
         (&mut file).take(BLOCK as u64).read_to_end(&mut head).map_err(fail)?;
-        if !head.starts_with(magic) {
+        if !magics.iter().any(|magic| head.starts_with(magic)) {
             return Err(other(match head.is_empty() {
                 true => "it is empty",
                 false => "its first bytes are not those of one, nor of a snapshot of etcd",
@@ -112,17 +125,16 @@ impl BackupFile {
             let what = format!("it was cut short after {} bytes", data.len());
             return Err(BackupError::Malformed { path: path.to_path_buf(), what });
         }
-        let content = data.len() - CHECKSUM as u64;
-        Ok(BackupFile { path: path.to_path_buf(), file: BufReader::new(file), start: 0, content })
+        BackupFile::part(path, 0, data.len())
     }
 
-    /// The backup in a part of this file. Its length includes the checksum.
-    pub(super) fn part(&self, start: u64, length: u64) -> Result<BackupFile, BackupError> {
-        let path = self.path.clone();
+    /// The backup in a part of a file. Its length includes the checksum.
+    pub(super) fn part(path: &Path, start: u64, length: u64) -> Result<BackupFile, BackupError> {
+        let path = path.to_path_buf();
         let file = File::open(&path);
         let file = file.map_err(|source| BackupError::Io { path: path.clone(), source })?;
         let content = length - CHECKSUM as u64;
-        Ok(BackupFile { path, file: BufReader::new(file), start, content })
+        Ok(BackupFile { path, file: BufReader::new(file), start, content, layers: Vec::new() })
     }
 
     /// The number of bytes before the checksum.
@@ -143,6 +155,9 @@ impl BackupFile {
     /// # Errors
     /// When the file cannot be read.
     pub fn recorded_sum(&mut self) -> Result<[u8; CHECKSUM], BackupError> {
+        if !self.layers.is_empty() {
+            return sum_of(&self.layers);
+        }
         let mut sum = [0; CHECKSUM];
         self.seek(self.content)?;
         self.read(&mut sum)?;
@@ -194,23 +209,12 @@ impl BackupFile {
         progress: Progress,
         mut take: impl FnMut(&Bytes) -> Result<bool, InstallError>,
     ) -> Result<(), BackupError> {
-        let mut at = MAGIC.len() as u64;
-        self.seek(at)?;
+        if !self.layers.is_empty() {
+            return Records::open(&self.layers)?.chunks(progress, take);
+        }
+        let mut at = self.first_frame()?;
         loop {
-            let mut length = [0; 4];
-            if self.content - at < 4 {
-                return Err(self.malformed("it ends before the state does"));
-            }
-            self.read(&mut length)?;
-            let length = u64::from(u32::from_le_bytes(length));
-            at += 4;
-            if self.content - at < length {
-                return Err(self.malformed("a chunk reaches beyond its end"));
-            }
-            let mut chunk = vec![0; length as usize];
-            self.read(&mut chunk)?;
-            at += length;
-            let last = take(&chunk.into()).map_err(|error| self.refused(&error))?;
+            let last = take(&self.next_frame(&mut at)?).map_err(|error| self.refused(&error))?;
             if !progress(at, self.content) {
                 return Err(BackupError::Interrupted);
             }
@@ -227,6 +231,28 @@ impl BackupFile {
         Ok(())
     }
 
+    /// Goes to the first frame, and returns its position.
+    pub(super) fn first_frame(&mut self) -> Result<u64, BackupError> {
+        self.seek(MAGIC.len() as u64).map(|()| MAGIC.len() as u64)
+    }
+
+    /// Reads the frame at the present position, which `at` counts.
+    pub(super) fn next_frame(&mut self, at: &mut u64) -> Result<Bytes, BackupError> {
+        let mut length = [0; 4];
+        if self.content - *at < 4 {
+            return Err(self.malformed("it ends before the state does"));
+        }
+        self.read(&mut length)?;
+        let length = u64::from(u32::from_le_bytes(length));
+        if self.content - *at - 4 < length {
+            return Err(self.malformed("a chunk reaches beyond its end"));
+        }
+        let mut frame = vec![0; length as usize];
+        self.read(&mut frame)?;
+        *at += 4 + length;
+        Ok(frame.into())
+    }
+
     /// Reads the summary of the state. The state itself is not kept in memory.
     ///
     /// # Errors
@@ -237,7 +263,7 @@ impl BackupFile {
         survey.finish().map_err(|error| self.refused(&error))
     }
 
-    fn refused(&self, error: &InstallError) -> BackupError {
+    pub(super) fn refused(&self, error: &InstallError) -> BackupError {
         match error {
             InstallError::Malformed(_) | InstallError::OutOfOrder | InstallError::Incomplete => {
                 self.malformed(&error.to_string())

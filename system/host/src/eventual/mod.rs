@@ -50,6 +50,8 @@ pub struct Eventual {
     scans_compare: bool,
     /// The state that all scans show.
     pinned: Option<Arc<Published>>,
+    /// The cut that exports show; 0 for none.
+    cut: u64,
 }
 
 /// The time of day.
@@ -88,6 +90,7 @@ impl Host {
             session,
             scans_compare: false,
             pinned: None,
+            cut: 0,
         })
     }
 }

@@ -1,10 +1,10 @@
 //! Requests that concern a whole leaderless keyspace: backups, sizes and synchronization.
 
-use super::{Eventual, Operation, Usage, unreadable};
+use super::{Eventual, Operation, Usage, Value, unreadable};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
 use quorate_base::NodeId;
-use quorate_eventual::{Ask, Page, Status, Told, export};
+use quorate_eventual::{Ask, Page, Status, Told, entry_value, export};
 use quorate_ring::{Layout, Owners, Phase, partition};
 use quorate_store::PARTITION_LEVEL;
 use std::time::Duration;
@@ -40,13 +40,42 @@ impl Cursor {
 }
 
 impl Eventual {
+    /// The same keyspace, whose exports show the states that the replicas had at a cut. This member must know the cut.
+    #[must_use]
+    pub fn at_cut(self, cut: u64) -> Eventual {
+        Eventual { cut, ..self }
+    }
+
+    /// Like [`Eventual::export`], but returns the keys with their values at a time of day.
+    ///
+    /// # Errors
+    /// As [`Eventual::export`].
+    pub async fn export_values(
+        &self,
+        cursor: Bytes,
+        now: Duration,
+    ) -> Result<(Vec<(Bytes, Value)>, Option<Bytes>), Failure> {
+        let ((entries, next), mut values) = (self.export(cursor).await?, Vec::new());
+        for entry in entries {
+            let (key, value) = entry_value(&entry, now).map_err(unreadable)?;
+            values.extend(value.map(|value| (key.slice(4..), value)));
+        }
+        Ok((values, next))
+    }
+
     /// The next entries of a backup, and the cursor of the rest. The first cursor is empty. Each entry is merged from all replicas that answer.
     ///
     /// # Errors
-    /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write.
+    /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write. [`Failure::CutLost`] if another cut may succeed.
     pub async fn export(&self, cursor: Bytes) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
-        let mut cursor = Cursor::decode(cursor).unwrap_or_default();
+        let (is_first, mut cursor) =
+            (cursor.is_empty(), Cursor::decode(cursor).unwrap_or_default());
+        let silent = cursor.silent.clone();
         let (pages, end) = self.pages(&mut cursor).await?;
+        // The states of causal replicas are causally closed, and so is their union. That fails if some keys are merged from other replicas than the rest.
+        if self.cut > 0 && self.session.is_some() && !is_first && cursor.silent != silent {
+            return Err(Failure::CutLost);
+        }
         let (entries, rest) = export(&pages, cursor.is_serial).map_err(unreadable)?;
         let next = match rest.or(end) {
             Some(start) => Some(Cursor { start, ..cursor }),
@@ -88,9 +117,13 @@ impl Eventual {
             let end = end.map(|at| Bytes::from(vec![at]));
             let asks_all = cursor.silent.is_empty();
             let asked: Vec<_> = owners.serving().filter(|it| !cursor.silent.contains(it)).collect();
-            let ask = Ask::Page { end: end.clone(), is_serial, unless: None };
-            let mut pages = Vec::new();
+            let ask = match self.cut {
+                0 => Ask::Page { end: end.clone(), is_serial, unless: None },
+                cut => Ask::PageAtCut { cut, end: end.clone(), is_serial },
+            };
+            let (mut pages, mut lacks_pin) = (Vec::new(), false);
             for (member, told) in self.ask_each(asked, &cursor.start, &ask).await? {
+                lacks_pin |= self.cut > 0 && matches!(told, Told::Refused(_));
                 match told {
                     Told::Page(page) => pages.push(page),
                     _ => cursor.silent.push(member),
@@ -102,6 +135,7 @@ impl Eventual {
             let is_enough = pages.len() >= (copies + 1 - written).min(owners.serving().count());
             match self.layout().epoch == layout.epoch {
                 true if is_enough => return Ok((pages, end)),
+                true if asks_all && lacks_pin => return Err(Failure::CutLost),
                 true if asks_all => return Err(Failure::Timeout),
                 _ => cursor.silent.clear(),
             }

@@ -9,7 +9,7 @@ use crate::inbox::{Inbox, ReadWaiter};
 use crate::peer_set::{PeerSet, address_of};
 use crate::replicas;
 use crate::stats::Stats;
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use quorate_base::{Input, NodeId};
 use quorate_node::learning::{AnswerPolicy, teaches};
 use quorate_node::{Admission, GroupId, IncomingPeer, Request};
@@ -361,12 +361,11 @@ impl Acceptor {
         let stats = self.stats.peer(from);
         loop {
             let mut received = Vec::new();
-            while let Some(mut body) = get_frame(&mut buffer).map_err(malformed)? {
-                let group = GroupId(body.try_get_u64().map_err(io::Error::other)?);
-                received.push((group, body));
+            while let Some(frame) = get_frame(&mut buffer).map_err(malformed)? {
+                received.push(frame);
             }
             if !received.is_empty() {
-                self.replicas.receive(from, &received).map_err(broken)?;
+                self.replicas.receive(from, received).map_err(broken)?;
             }
             if self.peer_set.is_out(from) {
                 return Ok(());

@@ -1,9 +1,10 @@
 //! Requests between members whose responses come back on the same connection. The server uses them to reach shards that this member does not keep.
 //!
-//! A frame is a number that the caller chooses, followed by the request or the response. A request is sent once at most.
+//! A frame is a number that the caller chooses and the newest cut of the sender, followed by the request or the response. A request is sent once at most.
 
 use super::link::greet;
 use super::{GREETING_TIMEOUT, Identity, Peer, PeerStream, malformed};
+use crate::cut::Cuts;
 use bytes::{BufMut, Bytes, BytesMut};
 use quorate_base::NodeId;
 use quorate_wire::binary::{get_u64, put_u64};
@@ -11,7 +12,7 @@ use quorate_wire::hello::{Answer, Purpose};
 use quorate_wire::peer::{MAX_FRAME, get_frame, put_framed};
 use std::collections::HashMap;
 use std::io;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::thread::ThreadId;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
@@ -54,16 +55,18 @@ impl IncomingCall {
 
 /// The calls of a member in both directions.
 pub struct Calls {
+    cuts: Arc<Cuts>,
     /// Each thread has its own connection to a member, so that a call wakes no other thread.
     connections: Mutex<HashMap<(NodeId, ThreadId), mpsc::Sender<Outgoing>>>,
     incoming: mpsc::Sender<IncomingCall>,
     receiver: Mutex<Option<mpsc::Receiver<IncomingCall>>>,
 }
 
-impl Default for Calls {
-    fn default() -> Calls {
+impl Calls {
+    /// No connections yet, on a member with these cuts.
+    pub fn new(cuts: Arc<Cuts>) -> Calls {
         let (incoming, receiver) = mpsc::channel(QUEUE);
-        Calls { connections: Mutex::default(), incoming, receiver: Mutex::new(Some(receiver)) }
+        Calls { cuts, connections: Mutex::default(), incoming, receiver: Mutex::new(Some(receiver)) }
     }
 }
 
@@ -94,7 +97,7 @@ impl crate::Host {
         }
         let peer = self.peer(self.members().into_iter().find(|other| other.id == member)?);
         let (sender, requests) = mpsc::channel(QUEUE);
-        tokio::spawn(connect(peer, self.member.identity.clone(), requests));
+        tokio::spawn(connect(peer, self.member.identity.clone(), self.member.services.cuts.clone(), requests));
         all.retain(|_, sender| !sender.is_closed());
         all.insert(key, sender.clone());
         Some(sender)
@@ -102,11 +105,11 @@ impl crate::Host {
 }
 
 /// Opens a connection, and sends requests over it until it ends.
-async fn connect(peer: Peer, identity: Identity, mut requests: mpsc::Receiver<Outgoing>) {
+async fn connect(peer: Peer, identity: Identity, cuts: Arc<Cuts>, mut requests: mpsc::Receiver<Outgoing>) {
     let greeted = tokio::time::timeout(GREETING_TIMEOUT, greet(&peer, &identity, Purpose::Calls));
     let why = match greeted.await.unwrap_or_else(|elapsed| Err(elapsed.into())) {
         Ok((stream, Answer::Welcome { .. })) => {
-            send_requests(stream, &mut requests).await.to_string()
+            send_requests(stream, &cuts, &mut requests).await.to_string()
         }
         Ok((_, Answer::Refused { why } | Answer::Removed { why })) => why,
         Ok((_, Answer::Cluster { .. })) => "it has answered another question".to_owned(),
@@ -119,7 +122,7 @@ async fn connect(peer: Peer, identity: Identity, mut requests: mpsc::Receiver<Ou
     }
 }
 
-async fn send_requests(stream: PeerStream, requests: &mut mpsc::Receiver<Outgoing>) -> io::Error {
+async fn send_requests(stream: PeerStream, cuts: &Cuts, requests: &mut mpsc::Receiver<Outgoing>) -> io::Error {
     let (frames, queued) = mpsc::unbounded_channel();
     let waiting = Mutex::new(HashMap::new());
     let waiting = || waiting.lock().expect("no holder of this lock panics");
@@ -138,7 +141,7 @@ async fn send_requests(stream: PeerStream, requests: &mut mpsc::Receiver<Outgoin
     };
     tokio::select! {
         error = number => error,
-        error = exchange(stream, BytesMut::new(), queued, deliver) => error,
+        error = exchange(cuts, stream, BytesMut::new(), queued, deliver) => error,
     }
 }
 
@@ -151,12 +154,13 @@ impl Calls {
             // Without a server, the caller's time runs out.
             async move { drop(self.incoming.send(call).await) }
         };
-        exchange(stream, buffer, queued, pass).await
+        exchange(&self.cuts, stream, buffer, queued, pass).await
     }
 }
 
 /// Writes the queued frames and passes the received ones on, until the connection fails.
 async fn exchange<F: Future<Output = ()>>(
+    cuts: &Cuts,
     stream: PeerStream,
     mut buffer: BytesMut,
     mut queued: mpsc::UnboundedReceiver<Frame>,
@@ -166,7 +170,9 @@ async fn exchange<F: Future<Output = ()>>(
     let read = async {
         loop {
             while let Some(mut body) = get_frame(&mut buffer).map_err(malformed)? {
-                receive((get_u64(&mut body, "number of a call").map_err(malformed)?, body)).await;
+                let number = get_u64(&mut body, "number of a call").map_err(malformed)?;
+                cuts.learn(get_u64(&mut body, "number of a cut").map_err(malformed)?);
+                receive((number, body)).await;
             }
             buffer.reserve(16 << 10);
             if reader.read_buf(&mut buffer).await? == 0 {
@@ -181,6 +187,7 @@ async fn exchange<F: Future<Output = ()>>(
             for (number, body) in frames.drain(..) {
                 put_framed(&mut out, |out| {
                     put_u64(out, number);
+                    put_u64(out, cuts.known().for_message());
                     out.put_slice(&body);
                 });
             }

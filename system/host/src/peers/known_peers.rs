@@ -94,6 +94,11 @@ impl KnownPeers {
         self.levels.lowest(others, |id| took_part.contains(&id))
     }
 
+    /// False if the last known build of a member is below this level.
+    pub fn has_level(&self, member: NodeId, level: u32) -> bool {
+        self.levels.lowest(std::iter::once(member), |_| false) >= level
+    }
+
     /// The highest level of this build and the others.
     pub fn highest_level(&self, others: impl Iterator<Item = NodeId>) -> u32 {
         self.levels.highest(others)

@@ -6,12 +6,14 @@
 //!
 //! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
 
+mod cut;
 mod journal;
 mod thread;
 
 pub(crate) use journal::{Journals, is_journal, read_journals};
 pub(crate) use thread::Thread;
 
+use crate::cut::Cuts;
 use crate::stats::{Histogram, Observed};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
@@ -119,6 +121,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// The leaderless keyspaces that this member keeps, and those that its clients use.
 #[derive(Default)]
 pub struct Replicas {
+    cuts: Arc<Cuts>,
     used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
     /// The open replicas, each with the last epoch whose phase it has finished.
     open: Mutex<BTreeMap<GroupId, Option<u64>>>,
@@ -147,6 +150,11 @@ impl crate::Host {
 }
 
 impl Replicas {
+    /// No replicas yet, on a member with these cuts.
+    pub fn new(cuts: Arc<Cuts>) -> Replicas {
+        Replicas { cuts, ..Replicas::default() }
+    }
+
     /// Adds work, unless the thread has stopped.
     fn give(&self, change: impl FnOnce(&mut Work)) {
         let mut work = locked(&self.work);
@@ -312,9 +320,14 @@ impl Replicas {
     ///
     /// # Errors
     /// A message cannot be read.
-    pub fn receive(&self, from: NodeId, frames: &[(GroupId, Bytes)]) -> Result<(), DecodeError> {
-        let decode = |(group, bytes): &(GroupId, Bytes)| Ok((*group, Message::decode(bytes)?));
-        let messages = frames.iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
+    pub fn receive(&self, from: NodeId, frames: Vec<Bytes>) -> Result<(), DecodeError> {
+        let decode = |mut frame: Bytes| {
+            let (group, cut) = cut::get_head(&mut frame).ok_or(DecodeError::NotCanonical)?;
+            let message = Message::decode(&frame)?;
+            self.cuts.learn(cut);
+            Ok((group, message))
+        };
+        let messages = frames.into_iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
         self.give(|work| {
             for (group, message) in messages {
                 work.push(group, Input::Received { from, message });

@@ -1,5 +1,6 @@
 //! The thread that runs the replicas of all leaderless keyspaces of this member.
 
+use super::cut::{RecordedCut, put_head};
 use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked};
 use crate::apply::Services;
 use crate::clock::Clock;
@@ -7,14 +8,13 @@ use crate::eventual::time_of_day;
 use crate::log_writer::Journal;
 use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
-use bytes::BufMut;
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
 use quorate_eventual::{Event, Limit, Message, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
 use quorate_quorum::Config;
 use quorate_storage::Record;
 use quorate_storage::engine::{Generations, RowCache};
-use quorate_store::{Engine, Keyspace, KeyspaceKind, Keyspaces};
+use quorate_store::{CUT_LEVEL, Engine, Keyspace, KeyspaceKind, Keyspaces};
 use quorate_wire::hello::Purpose;
 use quorate_wire::peer::put_framed;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,6 +46,7 @@ pub struct Thread {
     clock: Clock,
     /// Gives each run of a replica a random name.
     dice: Dice,
+    cut: RecordedCut,
 }
 
 /// The node of one keyspace.
@@ -94,7 +95,9 @@ impl Thread {
     /// A thread for the leaderless keyspaces of this member.
     pub fn new(member: Arc<Member>, clock: Clock) -> Thread {
         let dice = member.dice.lock().expect("no holder of this lock panics").fork(2);
-        Thread { member, clock, dice }
+        let cut = RecordedCut::open(&member.data_dir);
+        member.services.cuts.learn(cut.known.0);
+        Thread { member, clock, dice, cut }
     }
 
     /// Runs until the groups are stopped.
@@ -167,6 +170,14 @@ impl Worker {
     }
 
     fn work(&mut self, mut work: Work, now: Instant) {
+        // The member has learned the cuts that came with this work before the work was queued.
+        let known = self.services().cuts.known();
+        if std::mem::replace(&mut self.thread.cut.known, known) != known {
+            self.tell_cuts(self.running.keys().copied().collect(), now);
+        }
+        if !(self.running.is_empty() && self.waiting.is_empty() && work.opened.is_empty()) {
+            self.thread.cut.store();
+        }
         self.follow_catalogue(work.suspects.take(), now);
         for opened in std::mem::take(&mut self.waiting).into_iter().chain(work.opened.drain(..)) {
             self.open(opened, now);
@@ -211,6 +222,15 @@ impl Worker {
         self.catalogue = catalogue;
     }
 
+    /// Lets nodes record the newest cut, and drop the pins that nobody holds.
+    fn tell_cuts(&mut self, nodes: Vec<GroupId>, now: Instant) {
+        let (newest, held) = (self.thread.cut.known.0, self.services().cuts.held());
+        for id in nodes {
+            let request = Request::Cuts { newest, held: held.clone() };
+            self.turn(id, std::iter::once(Input::Request(request)), now);
+        }
+    }
+
     fn configure(&mut self, keyspace: &Keyspace, now: Instant) {
         let limits = Usage { keys: keyspace.settings.max_keys, bytes: keyspace.settings.max_bytes };
         let suspects = Request::Suspects(self.avoided.clone());
@@ -228,6 +248,7 @@ impl Worker {
             let turn = Turn::new(if is_causal { node.of_causal_keyspace(id.0) } else { node });
             let group = self.services().replicas.group(&keyspace);
             self.running.insert(id, Running { group, turn, clients: BTreeMap::new(), files: None });
+            self.tell_cuts(vec![id], now);
             self.configure(&keyspace, now);
         }
         self.running.get_mut(&id)
@@ -322,11 +343,12 @@ impl Worker {
 
     fn send(&mut self, group: GroupId, sends: Vec<(NodeId, Message)>) {
         for (to, message) in sends {
-            let bytes = message.encode();
+            let (bytes, cut) = (message.encode(), self.thread.cut.known.for_message());
+            let has_cut = cut > 0 && self.thread.member.known.has_level(to, CUT_LEVEL);
             self.link(to, |link| {
                 link.queue_with(|buffer| {
                     put_framed(buffer, |buffer| {
-                        buffer.put_u64(group.0);
+                        put_head(buffer, group, if has_cut { cut } else { 0 });
                         buffer.extend_from_slice(&bytes);
                     });
                 });
@@ -372,6 +394,7 @@ impl Worker {
         if !self.links.is_empty() {
             self.connect();
         }
+        self.tell_cuts(self.running.keys().copied().collect(), now);
         // A new view lets go of the memtables that were flushed meanwhile.
         let durable: Vec<_> =
             self.running.iter().map(|(id, running)| (*id, running.turn.durable())).collect();

@@ -55,7 +55,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::LeaseLeaseLeases => Needs::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataUpdate => Needs::Keys,
         Rpc::DataScan | Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Needs::Keys,
-        Rpc::DataHistory => Needs::Keys,
+        Rpc::DataHistory | Rpc::CutScan => Needs::Keys,
         Rpc::DataNewOperationId => Needs::User,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
         Rpc::RedisExecute => Needs::Keys,
@@ -72,7 +72,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister => Needs::Keys,
         Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Needs::Keys,
         Rpc::DiscoveryUpdateCheck => Needs::Keys,
-        Rpc::GuardList => Needs::User,
+        Rpc::GuardList | Rpc::CutBegin => Needs::User,
         Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceDelete | Rpc::KeyspaceSync => {
             Needs::Root
         }
@@ -117,6 +117,7 @@ pub fn is_long(rpc: Rpc) -> bool {
             | Rpc::WatchWatch
             | Rpc::StreamsSubscribe
             | Rpc::DataScan
+            | Rpc::CutScan
             | Rpc::DataWatch
             | Rpc::ConfigWatch
             | Rpc::DiscoveryWatch

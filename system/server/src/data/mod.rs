@@ -14,7 +14,9 @@ mod served;
 mod sharded;
 mod watch;
 
+pub use convert::key_range;
 pub use eventual::Open as Leaderless;
+pub use eventual::convert::item as leaderless_item;
 
 use crate::access::caller::Known;
 use crate::access::leader_watch;

@@ -6,8 +6,9 @@
 
 use crate::access::caller::Known;
 use crate::service::Service;
-use http::{HeaderName, HeaderValue, Uri};
+use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use hyper_util::rt::TokioIo;
+use quorate_host::Host;
 use quorate_store::Keyspace;
 use quorate_tls::ClientTls;
 use quorate_wire::failure;
@@ -29,6 +30,14 @@ use tower::ServiceExt as _;
 /// The metadata that marks a forwarded call. Its receiver does not forward it again.
 pub const FORWARDED: &str = "quorate-forwarded";
 
+/// The metadata of a forwarded call and of its response that has the sender's newest cut.
+pub const CUT: &str = "quorate-cut";
+
+/// The cut in the metadata of a forwarded call or of its response.
+pub fn cut_in(headers: &HeaderMap) -> Option<u64> {
+    headers.get(CUT)?.to_str().ok()?.parse().ok()
+}
+
 /// How long a connection to another member may take to open.
 const CONNECT: Duration = Duration::from_secs(3);
 /// A connection is closed when the other member has not answered a ping for [`PONG`]. Otherwise a watcher would wait for ever
@@ -46,6 +55,7 @@ pub struct Members {
 /// A member that keeps a keyspace. It answers calls like a service of this member.
 #[derive(Clone)]
 pub struct Keeper {
+    host: Host,
     channel: Channel,
     /// The address of the member.
     url: String,
@@ -107,7 +117,7 @@ impl Members {
             Err(why) => return refuse(&why),
         };
         let advice = format!("use {} for keyspace {name:?}", urls.join(","));
-        Ok(Keeper { channel, url: (*url).to_owned(), advice })
+        Ok(Keeper { host: service.host.clone(), channel, url: (*url).to_owned(), advice })
     }
 
     /// The member with this id; `None` if the call cannot be passed on to it.
@@ -168,9 +178,14 @@ impl tower::Service<Request<Body>> for Keeper {
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let forwarded = HeaderName::from_static(FORWARDED);
         request.headers_mut().insert(forwarded, HeaderValue::from_static("1"));
-        let Keeper { channel, url, advice } = self.clone();
+        let Keeper { host, channel, url, advice } = self.clone();
+        request.headers_mut().insert(CUT, host.cut().into());
         Box::pin(async move {
-            let answered = channel.oneshot(request).await;
+            let mut answered = channel.oneshot(request).await;
+            if let Ok(response) = &mut answered {
+                host.learn_cut(cut_in(response.headers()).unwrap_or(0));
+                response.headers_mut().remove(CUT);
+            }
             Ok(answered.unwrap_or_else(|error| {
                 let outer: &(dyn std::error::Error + 'static) = &error;
                 let causes = || std::iter::successors(Some(outer), |error| error.source());

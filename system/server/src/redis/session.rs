@@ -369,7 +369,7 @@ impl Session {
     async fn continue_session(&mut self, arguments: &[Bytes], reply: &mut Reply<'_>) {
         match token::continued(self.service(), &self.seen, arguments).await {
             Ok(seen) => {
-                reply.bulk(seen.lock().token().to_string());
+                reply.bulk(crate::session::token(self.service(), &seen));
                 (self.seen, self.open) = (seen, None);
             }
             Err(why) => reply.error(why),

@@ -53,6 +53,6 @@ pub async fn continued(
     }
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
     session.wait = wait;
-    service.host.shorten(&session);
+    service.host.confirm_cut(token.cut()).await.map_err(|failure| format!("TRYAGAIN {failure}"))?;
     Ok(session)
 }

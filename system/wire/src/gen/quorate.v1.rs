@@ -4620,9 +4620,12 @@ pub mod ids_server {
 /// A request for a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupSaveRequest {
-    /// The id of an eventual or a causal keyspace.
+    /// The id of a keyspace. Without a cut it must be an eventual or a causal one.
     #[prost(uint64, tag = "1")]
     pub keyspace: u64,
+    /// The number of a cut from Cut.Begin; 0 for none.
+    #[prost(uint64, tag = "2")]
+    pub cut: u64,
 }
 /// A part of a backup.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -4630,6 +4633,12 @@ pub struct BackupSaveResponse {
     /// The next bytes. The last 32 bytes of the stream are the SHA-256 of all others.
     #[prost(bytes = "bytes", tag = "1")]
     pub blob: ::prost::bytes::Bytes,
+    /// An estimate of the bytes that follow; 0 if there is none.
+    #[prost(uint64, tag = "2")]
+    pub remaining_bytes: u64,
+    /// The version of etcd's API that the server has. Set for strong keyspaces.
+    #[prost(string, tag = "3")]
+    pub version: ::prost::alloc::string::String,
 }
 /// Generated client implementations.
 pub mod backup_client {
@@ -4642,7 +4651,7 @@ pub mod backup_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Backups of eventual keyspaces. Those of strong keyspaces come from etcdserverpb.Maintenance.Snapshot.
+    /// Backups of keyspaces. etcdserverpb.Maintenance.Snapshot also saves a strong keyspace, but not at a cut.
     #[derive(Debug, Clone)]
     pub struct BackupClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -4712,7 +4721,8 @@ pub mod backup_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Streams a backup with every write that was acknowledged before the call. Any member serves it. UNIMPLEMENTED while the cluster is below level 7.
+        /// Streams a backup at a cut, or without a cut one with every write that was acknowledged before the call. Any member serves it, and slows it down while
+        /// clients write. UNIMPLEMENTED while the cluster is below level 7. ABORTED if the cut cannot be read any more.
         pub async fn save(
             &mut self,
             request: impl tonic::IntoRequest<super::BackupSaveRequest>,
@@ -4755,13 +4765,14 @@ pub mod backup_server {
             >
             + std::marker::Send
             + 'static;
-        /// Streams a backup with every write that was acknowledged before the call. Any member serves it. UNIMPLEMENTED while the cluster is below level 7.
+        /// Streams a backup at a cut, or without a cut one with every write that was acknowledged before the call. Any member serves it, and slows it down while
+        /// clients write. UNIMPLEMENTED while the cluster is below level 7. ABORTED if the cut cannot be read any more.
         async fn save(
             &self,
             request: tonic::Request<super::BackupSaveRequest>,
         ) -> std::result::Result<tonic::Response<Self::SaveStream>, tonic::Status>;
     }
-    /// Backups of eventual keyspaces. Those of strong keyspaces come from etcdserverpb.Maintenance.Snapshot.
+    /// Backups of keyspaces. etcdserverpb.Maintenance.Snapshot also saves a strong keyspace, but not at a cut.
     #[derive(Debug)]
     pub struct BackupServer<T> {
         inner: Arc<T>,
@@ -4921,6 +4932,422 @@ pub mod backup_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "quorate.v1.Backup";
     impl<T> tonic::server::NamedService for BackupServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// A request for a new cut.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CutBeginRequest {}
+/// A cut that has begun.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CutBeginResponse {
+    /// The response header. Its revision is that of the default keyspace at the cut.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<super::super::etcdserverpb::ResponseHeader>,
+    /// The number of the cut.
+    #[prost(uint64, tag = "2")]
+    pub cut: u64,
+    /// The keyspaces of the cut in which the caller has a permission, the default one first and then by name. They have no sizes and no permissions.
+    #[prost(message, repeated, tag = "3")]
+    pub keyspaces: ::prost::alloc::vec::Vec<KeyspaceInfo>,
+}
+/// Keys to read at a cut.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CutScanRequest {
+    /// The number of the cut.
+    #[prost(uint64, tag = "1")]
+    pub cut: u64,
+    /// The id of one of the cut's keyspaces.
+    #[prost(uint64, tag = "2")]
+    pub keyspace: u64,
+    /// The keys; not set for all.
+    #[prost(message, optional, tag = "3")]
+    pub keys: ::core::option::Option<Keys>,
+}
+/// Some of the keys.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CutScanResponse {
+    /// The keys with their values.
+    #[prost(message, repeated, tag = "1")]
+    pub items: ::prost::alloc::vec::Vec<Item>,
+}
+/// Generated client implementations.
+pub mod cut_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Cuts. A cut is a state of all keyspaces with every write that was acknowledged before it began. If it has a write, it also has what the writer's session
+    /// had read and written before. Taking a cut stops no client. Backup.Save reads at a cut, too.
+    ///
+    /// A read fails with ABORTED if the cut has ended, or if the replicas have lost their states at the cut: begin another cut, and read everything again.
+    #[derive(Debug, Clone)]
+    pub struct CutClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> CutClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> CutClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            CutClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Begins a cut and sends one response. The cut can be read at any member until the caller closes the stream, and for 10 minutes at most unless the caller
+        /// has the role root. UNIMPLEMENTED while the cluster is below level 10.
+        pub async fn begin(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CutBeginRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::CutBeginResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Cut/Begin");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Cut", "Begin"));
+            self.inner.server_streaming(req, path, codec).await
+        }
+        /// Reads keys as they were at a cut, in no particular order. The caller needs the right to read all keys of the range.
+        pub async fn scan(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CutScanRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::CutScanResponse>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Cut/Scan");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Cut", "Scan"));
+            self.inner.server_streaming(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod cut_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with CutServer.
+    #[async_trait]
+    pub trait Cut: std::marker::Send + std::marker::Sync + 'static {
+        /// Server streaming response type for the Begin method.
+        type BeginStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::CutBeginResponse, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Begins a cut and sends one response. The cut can be read at any member until the caller closes the stream, and for 10 minutes at most unless the caller
+        /// has the role root. UNIMPLEMENTED while the cluster is below level 10.
+        async fn begin(
+            &self,
+            request: tonic::Request<super::CutBeginRequest>,
+        ) -> std::result::Result<tonic::Response<Self::BeginStream>, tonic::Status>;
+        /// Server streaming response type for the Scan method.
+        type ScanStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::CutScanResponse, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Reads keys as they were at a cut, in no particular order. The caller needs the right to read all keys of the range.
+        async fn scan(
+            &self,
+            request: tonic::Request<super::CutScanRequest>,
+        ) -> std::result::Result<tonic::Response<Self::ScanStream>, tonic::Status>;
+    }
+    /// Cuts. A cut is a state of all keyspaces with every write that was acknowledged before it began. If it has a write, it also has what the writer's session
+    /// had read and written before. Taking a cut stops no client. Backup.Save reads at a cut, too.
+    ///
+    /// A read fails with ABORTED if the cut has ended, or if the replicas have lost their states at the cut: begin another cut, and read everything again.
+    #[derive(Debug)]
+    pub struct CutServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> CutServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for CutServer<T>
+    where
+        T: Cut,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Cut/Begin" => {
+                    #[allow(non_camel_case_types)]
+                    struct BeginSvc<T: Cut>(pub Arc<T>);
+                    impl<
+                        T: Cut,
+                    > tonic::server::ServerStreamingService<super::CutBeginRequest>
+                    for BeginSvc<T> {
+                        type Response = super::CutBeginResponse;
+                        type ResponseStream = T::BeginStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CutBeginRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cut>::begin(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = BeginSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Cut/Scan" => {
+                    #[allow(non_camel_case_types)]
+                    struct ScanSvc<T: Cut>(pub Arc<T>);
+                    impl<
+                        T: Cut,
+                    > tonic::server::ServerStreamingService<super::CutScanRequest>
+                    for ScanSvc<T> {
+                        type Response = super::CutScanResponse;
+                        type ResponseStream = T::ScanStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CutScanRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cut>::scan(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ScanSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for CutServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Cut";
+    impl<T> tonic::server::NamedService for CutServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }

@@ -153,6 +153,10 @@ pub enum Rpc {
     IdsSetLayout,
     /// `/quorate.v1.Backup/Save`
     BackupSave,
+    /// `/quorate.v1.Cut/Begin`
+    CutBegin,
+    /// `/quorate.v1.Cut/Scan`
+    CutScan,
     /// `/quorate.v1.Redis/Execute`
     RedisExecute,
     /// `/quorate.v1.Streams/Append`
@@ -215,7 +219,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 105] = [
+    pub const ALL: [Rpc; 107] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -292,6 +296,8 @@ impl Rpc {
         Rpc::IdsGetLayout,
         Rpc::IdsSetLayout,
         Rpc::BackupSave,
+        Rpc::CutBegin,
+        Rpc::CutScan,
         Rpc::RedisExecute,
         Rpc::StreamsAppend,
         Rpc::StreamsRead,
@@ -402,6 +408,8 @@ impl Rpc {
             "/quorate.v1.Ids/GetLayout" => Some(Rpc::IdsGetLayout),
             "/quorate.v1.Ids/SetLayout" => Some(Rpc::IdsSetLayout),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
+            "/quorate.v1.Cut/Begin" => Some(Rpc::CutBegin),
+            "/quorate.v1.Cut/Scan" => Some(Rpc::CutScan),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             "/quorate.v1.Streams/Append" => Some(Rpc::StreamsAppend),
             "/quorate.v1.Streams/Read" => Some(Rpc::StreamsRead),
@@ -514,6 +522,8 @@ impl Rpc {
             Rpc::IdsGetLayout => "/quorate.v1.Ids/GetLayout",
             Rpc::IdsSetLayout => "/quorate.v1.Ids/SetLayout",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
+            Rpc::CutBegin => "/quorate.v1.Cut/Begin",
+            Rpc::CutScan => "/quorate.v1.Cut/Scan",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
             Rpc::StreamsAppend => "/quorate.v1.Streams/Append",
             Rpc::StreamsRead => "/quorate.v1.Streams/Read",

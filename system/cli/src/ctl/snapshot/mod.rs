@@ -8,6 +8,7 @@ pub mod progress;
 mod restore;
 mod save;
 mod status;
+mod stopped;
 
 use clap::Subcommand;
 

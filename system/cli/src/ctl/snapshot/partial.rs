@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use quorate_client::native::KeyspaceInfo;
-use quorate_host::backup::{CHECKSUM, ClusterWriter};
+use quorate_host::backup::{CHECKSUM, ClusterWriter, IncrementWriter, Origin};
 use quorate_storage::files;
 use sha2::{Digest as _, Sha256};
 
@@ -18,6 +18,10 @@ pub struct Partial {
     file: File,
     /// Writes the backups of several keyspaces; `None` if the file is the backup of one.
     several: Option<ClusterWriter<File>>,
+    /// Turns the current backup into an increment.
+    increment: Option<IncrementWriter>,
+    /// The words before the numbers in the progress line.
+    label: String,
     /// The checksum of the current backup.
     sum: Sum,
     /// Bytes of the current backup.
@@ -27,11 +31,11 @@ pub struct Partial {
 }
 
 impl Partial {
-    /// Creates the file, for the backup of one keyspace or of several.
+    /// Creates the file, for the backup of one keyspace, or of several if it has an origin.
     ///
     /// # Errors
     /// The file cannot be created; the message is etcdctl's.
-    pub fn create(path: &Path, is_several: bool) -> Result<Self, String> {
+    pub fn create(path: &Path, origin: Option<Origin>) -> Result<Self, String> {
         // The rename at the end would replace a device such as /dev/null by a file.
         if std::fs::metadata(path).is_ok_and(|found| !found.is_file()) {
             return Err(format!("could not open {} (it is no regular file)", path.display()));
@@ -43,13 +47,36 @@ impl Partial {
             OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
         let file = file.map_err(|error| format!("could not open {} ({error})", path.display()))?;
         let (sum, progress) = (Sum::default(), Progress::new());
-        let mut partial =
-            Self { path, file, several: None, sum, written: 0, progress, is_finished: false };
-        if is_several {
-            let writer = partial.file.try_clone().and_then(ClusterWriter::new);
+        let mut partial = Self {
+            path,
+            file,
+            several: None,
+            increment: None,
+            label: "saved".to_owned(),
+            sum,
+            written: 0,
+            progress,
+            is_finished: false,
+        };
+        if let Some(origin) = origin {
+            let writer =
+                partial.file.try_clone().and_then(|file| ClusterWriter::with_origin(file, origin));
             partial.several = Some(writer.map_err(|error| partial.cannot_write(&error))?);
         }
         Ok(partial)
+    }
+
+    /// Begins the backup of a keyspace, of which the file gets only an increment if there is a writer for it.
+    pub fn begin_keyspace(&mut self, label: String, increment: Option<IncrementWriter>) {
+        (self.label, self.increment) = (label, increment);
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let written = match &mut self.several {
+            Some(writer) => writer.write(bytes),
+            None => self.file.write_all(bytes),
+        };
+        written.map_err(|error| self.cannot_write(&error))
     }
 
     /// Adds the next bytes of a backup, of which `remaining` bytes follow.
@@ -57,14 +84,11 @@ impl Partial {
     /// # Errors
     /// The file cannot be written.
     pub fn append(&mut self, blob: &[u8], remaining: u64) -> Result<(), String> {
-        let written = match &mut self.several {
-            Some(writer) => writer.write(blob),
-            None => self.file.write_all(blob),
-        };
-        written.map_err(|error| self.cannot_write(&error))?;
+        let changes = self.increment.as_mut().map(|increment| increment.push(blob)).transpose()?;
+        self.write(changes.as_deref().unwrap_or(blob))?;
         self.written += blob.len() as u64;
         self.sum.update(blob);
-        self.progress.show("saved", self.written, self.written + remaining);
+        self.progress.show(&self.label, self.written, self.written + remaining);
         Ok(())
     }
 
@@ -80,6 +104,9 @@ impl Partial {
             return Err(format!(
                 "the snapshot is damaged ({reason}); nothing was saved, try again"
             ));
+        }
+        if let Some(increment) = self.increment.take() {
+            self.write(&increment.finish()?)?;
         }
         if let Some(writer) = &mut self.several {
             writer.end_keyspace(info);
@@ -153,7 +180,7 @@ mod tests {
         let info = KeyspaceInfo { name: "orders".into(), id: 1, ..KeyspaceInfo::default() };
         // The size of the pieces makes no difference.
         for cut in [1, 31, 32, 33, 99_990] {
-            let mut partial = Partial::create(&path, false).expect("create");
+            let mut partial = Partial::create(&path, None).expect("create");
             let (first, second) = data.split_at(cut);
             for blob in [first, second, &digest[..5], &digest[5..]] {
                 append(&mut partial, blob);
@@ -166,7 +193,8 @@ mod tests {
         }
         for damaged in [&data[..data.len() - 1], &data[..0], b"short"] {
             for is_several in [false, true] {
-                let mut partial = Partial::create(&path, is_several).expect("create");
+                let mut partial =
+                    Partial::create(&path, is_several.then(Origin::default)).expect("create");
                 append(&mut partial, damaged);
                 append(&mut partial, &digest);
                 let error = partial.end_keyspace(&info).expect_err("damaged");
@@ -178,7 +206,7 @@ mod tests {
             0,
             "nothing is left"
         );
-        let mut partial = Partial::create(&path, true).expect("create");
+        let mut partial = Partial::create(&path, Some(Origin::default())).expect("create");
         for name in ["a", "b"] {
             append(&mut partial, &data);
             append(&mut partial, &digest);
@@ -192,9 +220,9 @@ mod tests {
 
     #[test]
     fn a_directory_that_does_not_exist_is_named() {
-        let error = Partial::create(Path::new("/nosuch/s.db"), false).err().expect("no directory");
+        let error = Partial::create(Path::new("/nosuch/s.db"), None).err().expect("no directory");
         assert!(error.starts_with("could not open /nosuch/s.db.part"), "{error}");
-        let error = Partial::create(Path::new("/dev/null"), false).err().expect("a device");
+        let error = Partial::create(Path::new("/dev/null"), None).err().expect("a device");
         assert!(error.contains("no regular file"), "{error}");
     }
 }

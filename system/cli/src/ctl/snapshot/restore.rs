@@ -32,6 +32,7 @@ compaction, leases, users and roles come along, and whether access control is on
 
 A snapshot of several keyspaces restores all of them with their settings, or those that --keyspace names. Users and roles
 belong to the default one. A snapshot of one strong keyspace becomes the default keyspace of the new cluster.
+An increment needs the earlier files of its chain, in its own directory or where they were when it was saved.
 
 Examples:
   quorate snapshot restore backup.db --data-dir new-data

@@ -6,13 +6,10 @@
 //! The backup of one strong keyspace is a file of the format that a member streams, which etcdctl saves as well. The backups of
 //! several keyspaces are together in one file (`quorate_host::backup`). An eventual keyspace always needs such a file, for its settings.
 //!
-//! With `--data-dir` the command reads the directory of a stopped member instead, for a cluster that has lost its
-//! quorum.
+//! Several keyspaces are read at one cut, if the cluster's level allows it.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::ctl::keyspace::is_leaderless;
 use clap::Args;
@@ -20,27 +17,31 @@ use quorate_client::native::{
     BackupSaveRequest, KeyspaceInfo, KeyspaceListRequest, KeyspaceListResponse,
 };
 use quorate_client::{Client, Error};
-use quorate_host::rescue::{RescuedKeyspace, Survivor};
+use quorate_host::backup::{Base, Origin};
 use quorate_store::DEFAULT_KEYSPACE;
 use tonic::Code;
 
 use super::partial::Partial;
+use super::progress::Progress;
+use super::stopped::save_stopped;
+use crate::ctl::cut::{self, Cut, Losses};
 use crate::ctl::failure::{ERROR, Failure, INTERRUPTED, describe};
 use crate::ctl::global::Global;
 use crate::ctl::keeper::keeper;
 use crate::ctl::lock;
-use crate::ctl::output::Output;
 
 /// Arguments of `snapshot save`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Saves all keyspaces, or those that --keyspace names. A strong keyspace is saved as it is at one revision, an
-eventual one with every write that was acknowledged before. The keyspaces follow one after the other, not at the same
-moment. Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
+    after_help = "Saves all keyspaces, or those that --keyspace names. They are saved at one cut: the file has every write that was
+acknowledged before, and with each write everything that its session had read and written. Clients go on meanwhile.
+Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
 A keyspace without a quorum cannot be saved: --without saves the others. --data-dir saves strong keyspaces only.
 
 Examples:
   quorate snapshot save backup.db
+  quorate snapshot save --all monday.db
+  quorate snapshot save --all tuesday.db --since monday.db
   quorate snapshot save --endpoints 127.0.0.1:2379 backup_$(date +%Y%m%d_%H%M%S).db
   quorate snapshot save shops.db --keyspace orders,stock
   quorate snapshot save rest.db --without orders
@@ -54,6 +55,12 @@ pub struct Arguments {
     /// Where to put the snapshot; a file of that name is replaced when the new one is complete
     #[arg(value_name = "FILE")]
     file: Vec<OsString>,
+    /// Save all keyspaces at one cut, or fail; without it, a cluster with older builds saves one keyspace after the other
+    #[arg(long)]
+    all: bool,
+    /// Save only what differs from this earlier snapshot, which a restore then needs too
+    #[arg(long, value_name = "EARLIER")]
+    since: Option<PathBuf>,
     /// Read a stopped member's data directory instead of asking a running one; needs room for a copy of it beside FILE
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
@@ -64,15 +71,17 @@ pub struct Arguments {
 
 /// The keyspaces that the operator wants to save.
 #[derive(Debug, Clone)]
-struct Wanted {
+pub struct Wanted {
     /// Those in --keyspace; empty for all.
-    named: Vec<String>,
+    pub named: Vec<String>,
     /// Those in --without.
-    without: Vec<String>,
+    pub without: Vec<String>,
+    /// --all was given.
+    is_all: bool,
 }
 
 impl Wanted {
-    fn has(&self, name: &String) -> bool {
+    pub fn has(&self, name: &String) -> bool {
         match self.named.is_empty() {
             true => !self.without.contains(name),
             false => self.named.contains(name),
@@ -80,7 +89,7 @@ impl Wanted {
     }
 
     /// The line about keyspaces that are missing for this reason. An operator who named keyspaces does not expect others.
-    fn misses<'a>(&self, why: &str, names: impl Iterator<Item = &'a String>) -> Option<String> {
+    pub fn misses<'a>(&self, why: &str, names: impl Iterator<Item = &'a String>) -> Option<String> {
         let is_expected = |name: &&String| self.named.is_empty() && self.has(name);
         let names: Vec<&str> = names.filter(is_expected).map(String::as_str).collect();
         let list = names.join(", ");
@@ -90,11 +99,12 @@ impl Wanted {
     /// How to save the others although this keyspace cannot be saved.
     fn way_out(&self, name: &str) -> String {
         let names: Vec<&str> = self.without.iter().map(String::as_str).chain([name]).collect();
-        format!("; save the others with --without {}", names.join(","))
+        let instead = if self.is_all { " instead of --all" } else { "" };
+        format!("; save the others with --without {}{instead}", names.join(","))
     }
 
     /// The line about the keyspaces in --without.
-    fn leaves_out(&self) -> Option<String> {
+    pub fn leaves_out(&self) -> Option<String> {
         let list = self.without.join(", ");
         (!list.is_empty()).then(|| format!("Not in the snapshot, because of --without: {list}"))
     }
@@ -104,119 +114,59 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let [path] = arguments.file.as_slice() else {
         return Err(Failure::arguments("snapshot save expects one argument <filename>"));
     };
-    let wanted = Wanted { named: global.keyspaces().to_vec(), without: arguments.without };
+    let wanted = Wanted {
+        named: global.keyspaces().to_vec(),
+        without: arguments.without,
+        is_all: arguments.all,
+    };
     if !wanted.named.is_empty() && !wanted.without.is_empty() {
         return Err(Failure::arguments(
             "--keyspace names what to save, and --without what to leave out: use one of them",
         ));
     }
-    match arguments.data_dir {
-        Some(data_dir) => save_stopped(PathBuf::from(path), data_dir, wanted, global).await,
-        None => save(Path::new(path), &wanted, global).await,
-    }
-}
-
-async fn save_stopped(
-    path: PathBuf,
-    data_dir: PathBuf,
-    wanted: Wanted,
-    global: &Global,
-) -> Result<(), Failure> {
-    let mut output = global.output()?;
-    let is_cancelled = Arc::new(AtomicBool::new(false));
-    let (cancelled, to) = (is_cancelled.clone(), path.clone());
-    let work =
-        tokio::task::spawn_blocking(move || read_stopped(&to, &data_dir, &wanted, &cancelled));
-    let interrupted = tokio::spawn(async move {
-        // An interrupted command first deletes the files that it has created.
-        lock::interrupted().await;
-        is_cancelled.store(true, Ordering::Relaxed);
-    });
-    let found = work.await.map_err(|error| Failure::new(ERROR, error))?;
-    interrupted.abort();
-    let lines = found.map_err(|error| Failure::new(ERROR, error))?;
-    output.line(format!("Snapshot saved at {}", path.display()));
-    lines.iter().for_each(|line| output.line(line));
-    output.flush()
-}
-
-/// Saves the keyspaces of a stopped member. Returns what to tell the operator about them.
-fn read_stopped(
-    path: &Path,
-    data_dir: &Path,
-    wanted: &Wanted,
-    cancelled: &AtomicBool,
-) -> Result<Vec<String>, String> {
-    let mut scratch = path.as_os_str().to_owned();
-    scratch.push(".rescuing");
-    let survivor = Survivor::open(data_dir, Path::new(&scratch))?;
-    let chosen = choose_left(&survivor, wanted)?;
-    let mut partial = Partial::create(path, chosen.len() > 1)?;
-    let mut lines = Vec::new();
-    for keyspace in &chosen {
-        let mut broken = None;
-        let written = keyspace.write(|blob, remaining| {
-            if cancelled.load(Ordering::Relaxed) {
-                return Err(());
-            }
-            partial.append(&blob, remaining).map_err(|error| broken = Some(error))
-        });
-        broken.map_or(written, Err)?;
-        partial.end_keyspace(&keyspace.info)?;
-        let (keys, revision, last) =
-            (keyspace.view.keys(), keyspace.view.revision(), keyspace.last);
-        let of = match chosen.len() {
-            1 => String::new(),
-            _ => format!("{}: ", keyspace.info.name),
-        };
-        lines.push(format!(
-            "{of}{keys} keys at revision {revision}; the log of {} ends at term {}, index {}",
-            survivor.label.name, last.term, last.index
+    if wanted.is_all && !(wanted.named.is_empty() && wanted.without.is_empty()) {
+        return Err(Failure::arguments(
+            "--all saves every keyspace: leave it out to choose some with --keyspace (or QUORATE_KEYSPACE) or --without",
         ));
-        if keyspace.undecided > 0 {
-            lines.push(format!(
-                "{of}Of these, the last {} log entries were not known to be committed; they are in the snapshot",
-                keyspace.undecided
-            ));
-        }
     }
-    partial.finish(path)?;
-    lines.extend(wanted.misses("other members keep them", survivor.elsewhere.iter()));
-    lines.extend(
-        wanted.misses(
-            "they are eventual or causal and need running members",
-            survivor.eventual.iter(),
-        ),
-    );
-    lines.extend(wanted.leaves_out());
-    Ok(lines)
+    let path = Path::new(path);
+    let Some(data_dir) = arguments.data_dir else {
+        let base = arguments.since.map(|since| open_base(&since, path)).transpose()?;
+        return save(&Saving { path, wanted: &wanted, base: base.as_ref() }, global).await;
+    };
+    if wanted.is_all || arguments.since.is_some() {
+        return Err(Failure::arguments(
+            "--all and --since need a running cluster: leave them out with --data-dir",
+        ));
+    }
+    save_stopped(path.to_owned(), data_dir, wanted, global).await
 }
 
-/// The keyspaces of a stopped member that shall be saved.
-fn choose_left<'a>(
-    survivor: &'a Survivor,
-    wanted: &Wanted,
-) -> Result<Vec<&'a RescuedKeyspace>, String> {
-    let is_named = |name: &&String| wanted.named.contains(name);
-    if let Some(name) = survivor.eventual.iter().find(is_named) {
-        return Err(cannot_save_eventual(name));
+/// Checks the snapshot in --since, against which an increment is saved at `path`.
+fn open_base(since: &Path, path: &Path) -> Result<Base, Failure> {
+    let mut progress = Progress::new();
+    let base = Base::open(since, &mut |done, all| {
+        progress.show("checking", done, all);
+        true
+    });
+    let base = base.map_err(|why| Failure::new(ERROR, why))?;
+    if path.canonicalize().is_ok_and(|path| base.files.contains(&path)) {
+        let path = path.display();
+        return Err(Failure::arguments(format!(
+            "the increment would replace {path}, which it needs: choose another name"
+        )));
     }
-    let kept: Vec<&String> =
-        survivor.keyspaces.iter().map(|keyspace| &keyspace.info.name).collect();
-    let others = || survivor.elsewhere.iter().chain(&survivor.eventual);
-    let is_nowhere = |name: &&String| !kept.contains(name) && !others().any(|other| other == *name);
-    let unknown = wanted.named.iter().find(|name| !kept.contains(name));
-    if let Some(name) = unknown.or(wanted.without.iter().find(is_nowhere)) {
-        let kept: Vec<&str> = kept.iter().map(|name| name.as_str()).collect();
-        let (member, kept) = (&survivor.label.name, kept.join(", "));
-        return Err(format!("{member} does not keep a keyspace {name:?}: it keeps {kept}"));
-    }
-    let is_wanted = |keyspace: &&RescuedKeyspace| wanted.has(&keyspace.info.name);
-    let chosen: Vec<&RescuedKeyspace> = survivor.keyspaces.iter().filter(is_wanted).collect();
-    if chosen.is_empty() { Err(NOTHING_LEFT.to_owned()) } else { Ok(chosen) }
+    Ok(base)
 }
 
-async fn save(path: &Path, wanted: &Wanted, global: &Global) -> Result<(), Failure> {
+/// What is saved from a running cluster, and where.
+struct Saving<'a> {
+    path: &'a Path,
+    wanted: &'a Wanted,
+    base: Option<&'a Base>,
+}
+
+async fn save(saving: &Saving<'_>, global: &Global) -> Result<(), Failure> {
     let endpoints = global.endpoints()?;
     let (Some(endpoint), true) =
         (endpoints.first(), endpoints.len() == 1 || !global.endpoints_given())
@@ -235,11 +185,12 @@ async fn save(path: &Path, wanted: &Wanted, global: &Global) -> Result<(), Failu
         }
     };
     // A command that ends early drops the unfinished file, which deletes it.
-    tokio::select! {
-        saved = save_from(&client, path, wanted, &mut output) => saved?,
+    let lines = tokio::select! {
+        saved = saving.repeat(&client) => saved?,
         () = limit => return Err(failed("context deadline exceeded".to_owned())),
         () = lock::interrupted() => return Err(failed("interrupted".to_owned())),
-    }
+    };
+    lines.iter().for_each(|line| output.line(line));
     output.flush()
 }
 
@@ -247,70 +198,141 @@ fn failed(message: String) -> Failure {
     Failure::new(INTERRUPTED, message)
 }
 
-async fn save_from(
-    client: &Client,
-    path: &Path,
-    wanted: &Wanted,
-    output: &mut Output,
-) -> Result<(), Failure> {
-    let names = &wanted.named;
-    let list = list(client).await?;
-    let chosen = choose(&list.keyspaces, wanted)?;
-    let has_list = chosen.len() > 1 || chosen.iter().any(|keyspace| is_leaderless(keyspace));
-    let mut partial = Partial::create(path, has_list).map_err(failed)?;
-    let mut version = String::new();
-    let (mut deleted, mut too_old) = (Vec::new(), Vec::new());
-    let can_do_without = names.is_empty() && chosen.len() > 1;
-    let cannot = |keyspace: &KeyspaceInfo, why: &str| {
-        let name = &keyspace.name;
-        let way_out = if can_do_without { wanted.way_out(name) } else { String::new() };
-        failed(format!("cannot save keyspace {name:?}: {why}{way_out}"))
-    };
-    for keyspace in chosen.iter().copied() {
-        let copied = match is_leaderless(keyspace) {
-            true => copy_eventual(client, keyspace, &mut partial).await,
-            false => {
-                copy_strong(client, &list, keyspace, &mut partial).await.map(|told| version = told)
+/// Why an attempt has saved nothing.
+enum NotSaved {
+    /// Another cut may succeed.
+    CutLost(Failure),
+    Failed(Failure),
+}
+
+impl From<Failure> for NotSaved {
+    fn from(failure: Failure) -> NotSaved {
+        NotSaved::Failed(failure)
+    }
+}
+
+impl Saving<'_> {
+    /// Saves the file, with another cut if one is lost. Returns what to tell the operator.
+    async fn repeat(&self, client: &Client) -> Result<Vec<String>, Failure> {
+        let mut losses = Losses::default();
+        loop {
+            match self.attempt(client).await {
+                Ok(lines) => return Ok(lines),
+                Err(NotSaved::CutLost(_)) if losses.allow_another().await => {}
+                Err(NotSaved::CutLost(failure) | NotSaved::Failed(failure)) => return Err(failure),
             }
-        };
-        let refusal = match copied {
-            Ok(()) => continue,
-            Err(NotCopied::Refused(error)) => error,
-            Err(NotCopied::Broken(status)) => {
-                return Err(cannot(
-                    keyspace,
-                    &format!("the snapshot stream broke: {}", status.message()),
-                ));
-            }
-            Err(NotCopied::File(why)) => return Err(failed(why)),
-        };
-        // A keyspace may be left out if nobody asked for it by its name, and another one remains.
-        let is_optional = names.is_empty() && deleted.len() + too_old.len() + 1 < chosen.len();
-        match refusal.code() {
-            Some(Code::NotFound) if is_optional && is_deleted(client, keyspace).await? => {
-                deleted.push(&keyspace.name)
-            }
-            Some(Code::Unimplemented) if is_leaderless(keyspace) => match is_optional {
-                true => too_old.push(&keyspace.name),
-                false => return Err(cannot(keyspace, TOO_OLD)),
-            },
-            _ => return Err(cannot(keyspace, &describe(&refusal))),
         }
     }
-    partial.finish(path).map_err(failed)?;
-    output.line(format!("Snapshot saved at {}", path.display()));
-    if !names.is_empty() {
-        // The names may come from the environment, where nobody sees them.
-        output.line(format!("It has only what was named: {}", names.join(", ")));
+
+    /// True if the file has a list of keyspaces, and not only the content of one.
+    fn has_list(&self, chosen: &[&KeyspaceInfo]) -> bool {
+        let needs_settings = chosen.iter().any(|keyspace| is_leaderless(keyspace));
+        self.wanted.is_all || self.base.is_some() || chosen.len() > 1 || needs_settings
     }
-    if !version.is_empty() {
-        output.line(format!("Server version {version}"));
+
+    async fn attempt(&self, client: &Client) -> Result<Vec<String>, NotSaved> {
+        let list = list(client).await?;
+        if !self.has_list(&choose(&list.keyspaces, self.wanted)?) {
+            return self.copy_all(client, &list, 0).await;
+        }
+        match Cut::begin(client).await {
+            Ok(cut) => self.copy_all(client, &cut.list, cut.number).await,
+            Err(error) if error.code() == Some(Code::Unimplemented) && !self.wanted.is_all => {
+                let lines = self.copy_all(client, &list, 0).await?;
+                Ok([lines, vec![NO_CUT.to_owned()]].concat())
+            }
+            Err(error) => {
+                Err(not_saved(&error, format!("cannot begin a cut: {}", describe(&error))))
+            }
+        }
     }
-    let deleted = wanted.misses("they were deleted", deleted.into_iter());
-    let too_old = wanted.misses(TOO_OLD, too_old.into_iter());
-    [deleted, too_old, wanted.leaves_out()].iter().flatten().for_each(|line| output.line(line));
-    Ok(())
+
+    fn create(&self, list: &KeyspaceListResponse, has_list: bool) -> Result<Partial, String> {
+        let cluster = list.header.as_ref().map_or(0, |header| header.cluster_id);
+        let origin = self.base.map(|base| base.origin.clone()).unwrap_or_default();
+        if origin.cluster != 0 && origin.cluster != cluster {
+            return Err(format!(
+                "the snapshot in --since comes from cluster {:x}, and this is cluster {cluster:x}: save a whole snapshot",
+                origin.cluster
+            ));
+        }
+        Partial::create(self.path, has_list.then_some(Origin { cluster, ..origin }))
+    }
+
+    /// Saves the wanted keyspaces of the list, at a cut unless its number is 0.
+    async fn copy_all(
+        &self,
+        client: &Client,
+        list: &KeyspaceListResponse,
+        cut: u64,
+    ) -> Result<Vec<String>, NotSaved> {
+        let Saving { path, wanted, base } = *self;
+        let (names, chosen) = (&wanted.named, choose(&list.keyspaces, wanted)?);
+        let mut partial = self.create(list, self.has_list(&chosen)).map_err(failed)?;
+        let (mut version, mut deleted, mut too_old) = (String::new(), Vec::new(), Vec::new());
+        let can_do_without = names.is_empty() && chosen.len() > 1;
+        let cannot = |keyspace: &KeyspaceInfo, why: &str| {
+            let name = &keyspace.name;
+            let way_out = if can_do_without { wanted.way_out(name) } else { String::new() };
+            format!("cannot save keyspace {name:?}: {why}{way_out}")
+        };
+        for (index, keyspace) in chosen.iter().copied().enumerate() {
+            let label =
+                format!("keyspace {} of {}, {}: read", index + 1, chosen.len(), keyspace.name);
+            let increment = base.map(|base| base.increment(keyspace)).transpose();
+            partial.begin_keyspace(label, increment.map_err(|error| failed(error.to_string()))?);
+            let refusal =
+                match copy(client, (list, cut), keyspace, &mut partial, &mut version).await {
+                    Ok(()) => continue,
+                    Err(NotCopied::Refused(error)) => error,
+                    Err(NotCopied::Broken(status)) => {
+                        let why = format!("the snapshot stream broke: {}", status.message());
+                        return Err(not_saved(&cut::broken(&status), cannot(keyspace, &why)));
+                    }
+                    Err(NotCopied::File(why)) => return Err(failed(why).into()),
+                };
+            // A keyspace may be left out if nobody asked for it by its name, and another one remains.
+            let is_optional = names.is_empty() && deleted.len() + too_old.len() + 1 < chosen.len();
+            match refusal.code() {
+                // The next cut does not have the keyspace.
+                Some(Code::NotFound) if cut > 0 => {
+                    return Err(NotSaved::CutLost(failed(cannot(keyspace, &describe(&refusal)))));
+                }
+                Some(Code::NotFound) if is_optional && is_deleted(client, keyspace).await? => {
+                    deleted.push(&keyspace.name)
+                }
+                Some(Code::Unimplemented) if is_leaderless(keyspace) => match is_optional {
+                    true => too_old.push(&keyspace.name),
+                    false => return Err(failed(cannot(keyspace, TOO_OLD)).into()),
+                },
+                _ => return Err(not_saved(&refusal, cannot(keyspace, &describe(&refusal)))),
+            }
+        }
+        partial.finish(path).map_err(failed)?;
+        let lines = [
+            Some(format!("Snapshot saved at {}", path.display())),
+            base.map(|base| {
+                format!("It is an increment: a restore also needs {}", base.files[0].display())
+            }),
+            // The names may come from the environment, where nobody sees them.
+            (!names.is_empty())
+                .then(|| format!("It has only what was named: {}", names.join(", "))),
+            (!version.is_empty()).then(|| format!("Server version {version}")),
+            wanted.misses("they were deleted", deleted.into_iter()),
+            wanted.misses(TOO_OLD, too_old.into_iter()),
+            wanted.leaves_out(),
+        ];
+        Ok(lines.into_iter().flatten().collect())
+    }
 }
+
+fn not_saved(error: &Error, message: String) -> NotSaved {
+    if cut::is_lost(error) { NotSaved::CutLost(failed(message)) } else { failed(message).into() }
+}
+
+/// What a cluster without cuts has done.
+const NO_CUT: &str =
+    "The keyspaces were saved one after the other, because a cut needs level 10 on all members";
 
 /// Why a cluster does not save its eventual keyspaces.
 const TOO_OLD: &str = "eventual keyspaces are saved only when all members have level 7";
@@ -325,46 +347,41 @@ enum NotCopied {
     File(String),
 }
 
-/// Adds a strong keyspace to the file. Returns the version of the server.
-async fn copy_strong(
+/// Adds a keyspace of the list to the file, and notes the version of the server. Without a cut, a strong keyspace needs etcd's call.
+async fn copy(
     client: &Client,
-    list: &KeyspaceListResponse,
+    (list, cut): (&KeyspaceListResponse, u64),
     keyspace: &KeyspaceInfo,
     partial: &mut Partial,
-) -> Result<String, NotCopied> {
-    let client = keeper(client, list, keyspace).await.map_err(NotCopied::Refused)?;
-    let mut stream = client.snapshot().await.map_err(NotCopied::Refused)?;
-    let mut version = String::new();
-    while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
-        partial.append(&piece.blob, piece.remaining_bytes).map_err(NotCopied::File)?;
-        version = piece.version;
-    }
-    partial.end_keyspace(keyspace).map_err(NotCopied::File)?;
-    Ok(version)
-}
-
-/// Adds an eventual keyspace to the file. Its size is not known in advance.
-async fn copy_eventual(
-    client: &Client,
-    keyspace: &KeyspaceInfo,
-    partial: &mut Partial,
+    version: &mut String,
 ) -> Result<(), NotCopied> {
-    let request = BackupSaveRequest { keyspace: keyspace.id };
-    let mut stream = client.backup_save(request).await.map_err(NotCopied::Refused)?;
-    while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
-        partial.append(&piece.blob, 0).map_err(NotCopied::File)?;
+    let client = match is_leaderless(keyspace) {
+        true => client.clone(),
+        false => keeper(client, list, keyspace).await.map_err(NotCopied::Refused)?,
+    };
+    let mut append = |blob: &[u8], remaining, told: String| {
+        if !told.is_empty() {
+            *version = told;
+        }
+        partial.append(blob, remaining).map_err(NotCopied::File)
+    };
+    if cut == 0 && !is_leaderless(keyspace) {
+        let mut stream = client.snapshot().await.map_err(NotCopied::Refused)?;
+        while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
+            append(&piece.blob, piece.remaining_bytes, piece.version)?;
+        }
+    } else {
+        let request = BackupSaveRequest { keyspace: keyspace.id, cut };
+        let mut stream = client.backup_save(request).await.map_err(NotCopied::Refused)?;
+        while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
+            append(&piece.blob, piece.remaining_bytes, piece.version)?;
+        }
     }
     partial.end_keyspace(keyspace).map_err(NotCopied::File)
 }
 
 async fn is_deleted(client: &Client, keyspace: &KeyspaceInfo) -> Result<bool, Failure> {
     Ok(!list(client).await?.keyspaces.iter().any(|now| now.id == keyspace.id))
-}
-
-fn cannot_save_eventual(name: &str) -> String {
-    format!(
-        "keyspace {name:?} is eventual or causal, and --data-dir saves strong keyspaces only: save it from a running cluster"
-    )
 }
 
 /// The keyspaces of the cluster. A server without keyspaces has the default one only.
@@ -381,7 +398,7 @@ async fn list(client: &Client) -> Result<KeyspaceListResponse, Failure> {
 }
 
 /// The error for a snapshot of no keyspace.
-const NOTHING_LEFT: &str = "--without leaves nothing to save";
+pub const NOTHING_LEFT: &str = "--without leaves nothing to save";
 
 /// The named keyspaces, or all if there are no names.
 fn choose<'a>(all: &'a [KeyspaceInfo], wanted: &Wanted) -> Result<Vec<&'a KeyspaceInfo>, Failure> {

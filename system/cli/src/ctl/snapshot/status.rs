@@ -13,7 +13,7 @@ use std::path::Path;
 
 use clap::Args;
 use quorate_client::native::KeyspaceInfo;
-use quorate_host::backup::{BackupError, CLUSTER_MAGIC, ClusterFile, MAGIC};
+use quorate_host::backup::{BackupError, CLUSTER_MAGIC, ClusterFile, INCREMENT_MAGIC, MAGIC};
 use quorate_host::offline::Source;
 use quorate_store::Summary;
 use serde_json::Value;
@@ -21,7 +21,7 @@ use serde_json::Value;
 use super::progress::Progress;
 use crate::ctl::failure::{ERROR, Failure};
 use crate::ctl::global::Global;
-use crate::ctl::json::Object;
+use crate::ctl::json::{self, Object};
 use crate::ctl::output::{Format, Output};
 use crate::ctl::units::format_size;
 
@@ -29,7 +29,7 @@ use crate::ctl::units::format_size;
 #[derive(Debug, Args)]
 #[command(
     after_help = "Prints the hash, the revision, the number of keys and the size of the file. For a snapshot of several keyspaces the same
-follows for each of them.
+follows for each of them. An increment is checked together with the earlier files that it needs; its sizes are its own.
 
 Examples:
   quorate snapshot status backup.db
@@ -50,6 +50,8 @@ struct Status {
     version: String,
     /// The keyspaces in a snapshot of several.
     keyspaces: Vec<Saved>,
+    /// The earlier files that an increment needs, the newest first.
+    needs: Vec<String>,
 }
 
 /// A keyspace in a snapshot of several.
@@ -89,20 +91,37 @@ fn read(path: &Path) -> Result<Status, BackupError> {
         Source::Backup(mut file) => {
             let Summary { revision, keys, .. } = file.summary(&mut reading)?;
             let version = version(MAGIC);
-            Status { hash, size: file.size(), revision, keys, version, keyspaces: Vec::new() }
+            Status {
+                hash,
+                size: file.size(),
+                revision,
+                keys,
+                version,
+                keyspaces: Vec::new(),
+                needs: Vec::new(),
+            }
         }
         Source::Etcd(file) => {
             let found = file.contents(&mut reading)?;
             let (revision, keys, version) = (found.revision, found.entries, "etcd".to_owned());
-            Status { hash, size: file.size(), revision, keys, version, keyspaces: Vec::new() }
+            Status {
+                hash,
+                size: file.size(),
+                revision,
+                keys,
+                version,
+                keyspaces: Vec::new(),
+                needs: Vec::new(),
+            }
         }
         Source::Cluster(mut file) => {
             let keyspaces = read_keyspaces(&mut file, &mut reading)?;
+            let needs: Vec<_> = file.needs()?.iter().map(|it| it.display().to_string()).collect();
             let default = keyspaces.iter().find(|saved| saved.info.id == 0);
             let revision = default.map_or(0, |default| default.revision);
             let keys = keyspaces.iter().map(|saved| saved.keys).sum();
-            let version = version(CLUSTER_MAGIC);
-            Status { hash, size: file.size(), revision, keys, version, keyspaces }
+            let version = version(if needs.is_empty() { CLUSTER_MAGIC } else { INCREMENT_MAGIC });
+            Status { hash, size: file.size(), revision, keys, version, keyspaces, needs }
         }
     })
 }
@@ -130,7 +149,7 @@ fn read_keyspaces(
 }
 
 fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
-    let Status { hash, size, revision, keys, version, keyspaces } = status;
+    let Status { hash, size, revision, keys, version, keyspaces, needs } = status;
     let row = || {
         let (revision, keys) = (revision.to_string(), keys.to_string());
         vec![format!("{hash:x}"), revision, keys, format_size(*size), version.clone()]
@@ -157,6 +176,7 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
             output.field("Keys", keys);
             output.field("Size", size);
             output.quoted("Version", version);
+            needs.iter().for_each(|path| output.quoted("Needs", path));
             for saved in keyspaces {
                 output.quoted("Keyspace", &saved.info.name);
                 output.field("Revision", saved.revision);
@@ -175,9 +195,13 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
                 .value("totalKey", keys)
                 .value("totalSize", size)
                 .string("version", version);
-            output.line(object.some_list("keyspaces", keyspaces.iter().map(Saved::as_json)).end());
+            let object = object.some_list("keyspaces", keyspaces.iter().map(Saved::as_json));
+            output.line(object.some_list("needs", needs.iter().map(|it| json::string(it))).end());
         }
         Format::Protobuf => return Err(output.unsupported()),
+    }
+    if matches!(output.format, Format::Simple | Format::Table) && !needs.is_empty() {
+        output.line(format!("It is an increment, and needs {}", needs.join(", ")));
     }
     Ok(())
 }
@@ -236,8 +260,15 @@ mod tests {
     fn every_format_has_the_columns_of_etcdutl() {
         let version = "quorate-backup 1".to_owned();
         let keyspaces = Vec::new();
-        let mut status =
-            Status { hash: 0x0a1b, size: 20_512, revision: 42, keys: 7, version, keyspaces };
+        let mut status = Status {
+            hash: 0x0a1b,
+            size: 20_512,
+            revision: 42,
+            keys: 7,
+            version,
+            keyspaces,
+            needs: Vec::new(),
+        };
         let print = |status: &Status, format| {
             let mut output = Output::new(format, false);
             print(&mut output, status).map(|()| output.text())

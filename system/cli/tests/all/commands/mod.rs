@@ -8,6 +8,7 @@ mod check;
 pub mod common;
 mod conflicts;
 pub mod ctl;
+mod cuts;
 mod eventual;
 mod keyspaces;
 mod no_mutants;

@@ -64,7 +64,8 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Takes::Rights,
         Rpc::ConfigDelete => Takes::Rights,
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
-        Rpc::ConfigList => Takes::User,
+        Rpc::ConfigList | Rpc::CutBegin => Takes::User,
+        Rpc::CutScan => Takes::Rights,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
@@ -314,6 +315,7 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
     let mut keyspace = KeyspaceClient::new(client.channel());
     let mut gossip = GossipClient::new(client.channel());
     let mut backup = BackupClient::new(client.channel());
+    let mut cut = quorate_client::native::cut_client::CutClient::new(client.channel());
     let mut ids = ids_client::IdsClient::new(client.channel());
     match rpc {
         Rpc::KeyspaceCreate => {
@@ -342,7 +344,13 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::IdsNext => ids.next(IdsNextRequest::default()).await.map(drop),
         Rpc::IdsGetLayout => ids.get_layout(IdsGetLayoutRequest {}).await.map(drop),
         Rpc::IdsSetLayout => ids.set_layout(IdsSetLayoutRequest::default()).await.map(drop),
-        Rpc::BackupSave => first(backup.save(BackupSaveRequest { keyspace: 99 }).await).await,
+        Rpc::BackupSave => {
+            first(backup.save(BackupSaveRequest { keyspace: 99, cut: 0 }).await).await
+        }
+        Rpc::CutBegin => first(cut.begin(quorate_client::native::CutBeginRequest {}).await).await,
+        Rpc::CutScan => {
+            first(cut.scan(quorate_client::native::CutScanRequest::default()).await).await
+        }
         _ if rpc.path().starts_with("/quorate.v1.Discovery/") => {
             crate::services::discovery::call(client, rpc).await
         }

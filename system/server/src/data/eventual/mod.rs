@@ -4,7 +4,7 @@
 //! Linearizable requests are for serial keys: see [`serial`].
 
 mod checks;
-mod convert;
+pub mod convert;
 pub mod refusals;
 mod scan;
 mod serial;
