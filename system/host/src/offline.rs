@@ -301,7 +301,8 @@ fn fill_default(
     let catalogue: Vec<Keyspace> =
         plan.others.iter().map(|(keyspace, _)| keyspace.clone()).collect();
     let is_lost = |old: &&Keyspace| !catalogue.iter().any(|keyspace| keyspace.name == old.name);
-    let left_out = applier.keyspaces().all().filter(is_lost).map(|old| old.name.clone()).collect();
+    let left_out =
+        applier.keyspaces().wholes().filter(is_lost).map(|old| old.name.clone()).collect();
     applier.restore_keyspaces(catalogue).map_err(say)?;
     applier.begin_new_history().map_err(say)?;
     Ok((settle(applier)?, left_out))

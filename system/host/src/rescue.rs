@@ -18,7 +18,7 @@ use bytes::Bytes;
 use quorate_raft::{LogId, Membership, Restored};
 use quorate_storage::engine::{Generations, Limits, LsmEngine, Resources};
 use quorate_storage::{DataDir, Log, LogOptions, Meta, restore_groups};
-use quorate_store::{Applier, DEFAULT_KEYSPACE};
+use quorate_store::{Applier, DEFAULT_KEYSPACE, Keyspace};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -74,7 +74,7 @@ pub struct Survivor {
     pub label: Meta,
     /// The keyspaces that the member keeps. The default one is the first.
     pub keyspaces: Vec<RescuedKeyspace>,
-    /// The names of the strong keyspaces that only other members keep.
+    /// The names of the strong keyspaces that only other members keep, or of which this member lacks a shard.
     pub elsewhere: Vec<String>,
     /// The names of the eventual keyspaces, which are left out: one member may lack keys and acknowledged writes.
     pub eventual: Vec<String>,
@@ -138,8 +138,13 @@ impl Survivor {
         default.info.name = DEFAULT_KEYSPACE.to_owned();
         let (mut keyspaces, mut elsewhere, mut eventual) = (vec![default], Vec::new(), Vec::new());
         let catalogue = keyspaces[0].view.keyspaces().clone();
-        for keyspace in catalogue.all() {
-            match groups.remove(&keyspace.id) {
+        // A sharded keyspace is of use only with all its shards.
+        let kept: Vec<u64> = groups.keys().copied().collect();
+        let has_all = |whole: &&Keyspace| catalogue.shards(whole).all(|it| kept.contains(&it.id));
+        let saved =
+            |whole| catalogue.shards(whole).take(if has_all(&whole) { usize::MAX } else { 1 });
+        for keyspace in catalogue.wholes().flat_map(saved) {
+            match groups.remove(&keyspace.id).filter(|_| has_all(&keyspace)) {
                 _ if keyspace.kind.is_leaderless() => {
                     eventual.push(keyspace.name.clone());
                 }

@@ -250,7 +250,7 @@ fn run<D: Disk>(
         gossip: SharedGossip::new(identity.id, dice.fork(3)),
         stats: Arc::default(),
         catalogue: Arc::default(),
-        calls: Arc::new(crate::peers::Calls::new(cuts.clone())),
+        calls: Arc::new(crate::peers::calls::Calls::new(cuts.clone())),
         replicas: Arc::new(replicas::Replicas::new(cuts.clone())),
         cuts,
         tokens: Arc::default(),

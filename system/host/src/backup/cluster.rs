@@ -22,7 +22,7 @@ use super::read::{BackupError, BackupFile, Progress};
 use super::{BLOCK, CHECKSUM, CLUSTER_MAGIC, INCREMENT_MAGIC};
 use bytes::{Buf, BufMut, Bytes};
 use prost::Message as _;
-use quorate_store::{Keyspace, KeyspaceKind};
+use quorate_store::{Keyspace, KeyspaceKind, split_shard_name};
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::KeyspaceInfo;
 use sha2::{Digest, Sha256};
@@ -82,10 +82,10 @@ impl<W: Write> ClusterWriter<W> {
         Ok(())
     }
 
-    /// Ends the backup of a keyspace. The file keeps the name, id, kind and settings in `info`.
+    /// Ends the backup of a keyspace. The file keeps the name, id, kind, settings and sharding in `info`.
     pub fn end_keyspace(&mut self, info: &KeyspaceInfo) {
-        let KeyspaceInfo { name, id, kind, settings, .. } = info.clone();
-        let kept = KeyspaceInfo { name, id, kind, settings, ..KeyspaceInfo::default() };
+        let KeyspaceInfo { name, id, kind, settings, sharding, .. } = info.clone();
+        let kept = KeyspaceInfo { name, id, kind, settings, sharding, ..KeyspaceInfo::default() };
         let kept = kept.encode_to_vec();
         self.contents.put_u64_le(self.written - self.began);
         self.contents.put_u32_le(kept.len() as u32);
@@ -216,8 +216,16 @@ pub fn describe(keyspace: &Keyspace) -> KeyspaceInfo {
         id: keyspace.id,
         kind: pb::KeyspaceKind::from(keyspace.kind).into(),
         settings: Some((&keyspace.settings).into()),
+        sharding: keyspace
+            .is_sharded()
+            .then(|| pb::Sharding { generation: keyspace.generation, ..Default::default() }),
         ..KeyspaceInfo::default()
     }
+}
+
+/// The name by which people choose a keyspace of a backup. All shards of a keyspace have the same.
+pub fn whole_name(info: &KeyspaceInfo) -> &str {
+    split_shard_name(&info.name).map_or(&info.name, |(whole, _)| whole)
 }
 
 /// The keyspace that a backup describes, for the catalogue of a new cluster. It has no members.
@@ -233,7 +241,15 @@ pub(crate) fn described(info: &KeyspaceInfo) -> Result<Keyspace, String> {
         ));
     };
     let settings = info.settings.unwrap_or_default().into();
-    Ok(Keyspace { id: info.id, name: info.name.clone(), kind, settings, ..Keyspace::default() })
+    let generation = info.sharding.as_ref().map_or(0, |sharding| sharding.generation);
+    Ok(Keyspace {
+        id: info.id,
+        name: info.name.clone(),
+        kind,
+        settings,
+        generation,
+        ..Keyspace::default()
+    })
 }
 
 /// Reads the list of keyspaces, whose backups must fill the file up to `end`.

@@ -23,7 +23,7 @@ mod read;
 
 pub use chain::{Base, Origin};
 pub(crate) use cluster::described;
-pub use cluster::{ClusterFile, ClusterWriter, SavedKeyspace, describe};
+pub use cluster::{ClusterFile, ClusterWriter, SavedKeyspace, describe, whole_name};
 pub use eventual::EventualWriter;
 pub use increment::IncrementWriter;
 pub(crate) use read::hexadecimal;

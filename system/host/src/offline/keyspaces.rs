@@ -5,7 +5,7 @@
 //! gets it from the others, and never begins an empty group.
 
 use super::Source;
-use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described};
+use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described, whole_name};
 use crate::options::MemberInfo;
 use quorate_node::placement::Placement;
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, MemberPlace, checksum};
@@ -75,7 +75,8 @@ impl Plan {
     ) -> Result<Plan, String> {
         let say = |error: crate::backup::BackupError| error.to_string();
         let saved = file.keyspaces().map_err(say)?;
-        let names: Vec<&str> = saved.iter().map(|saved| saved.info.name.as_str()).collect();
+        let mut names: Vec<&str> = saved.iter().map(|saved| whole_name(&saved.info)).collect();
+        names.dedup();
         let wanted = match selection {
             Selection::All => &[][..],
             Selection::Named(wanted) => wanted,
@@ -89,18 +90,19 @@ impl Plan {
             ));
         }
         let is_wanted = |saved: &&SavedKeyspace| {
-            *selection == Selection::All || wanted.contains(&saved.info.name)
+            *selection == Selection::All
+                || wanted.iter().any(|name| name == whole_name(&saved.info))
         };
         let mut plan = Plan::default();
         for saved in saved.iter().filter(is_wanted) {
             let backup = file.backup(saved).map_err(say)?;
             if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
-                let kind = described(&saved.info)?.kind;
-                if kind != KeyspaceKind::Strong {
+                let keyspace = described(&saved.info)?;
+                if keyspace.kind != KeyspaceKind::Strong || keyspace.is_sharded() {
                     return Err(format!(
-                        "keyspace {:?} is {}, and the default keyspace is strong: restore it without --as-default",
+                        "keyspace {:?} is {}, and the default keyspace is strong and has no shards: restore it without --as-default",
                         saved.info.name,
-                        kind.name()
+                        if keyspace.is_sharded() { "sharded" } else { keyspace.kind.name() }
                     ));
                 }
                 plan.default = Some(Source::Backup(backup));

@@ -66,7 +66,12 @@ impl Calls {
     /// No connections yet, on a member with these cuts.
     pub fn new(cuts: Arc<Cuts>) -> Calls {
         let (incoming, receiver) = mpsc::channel(QUEUE);
-        Calls { cuts, connections: Mutex::default(), incoming, receiver: Mutex::new(Some(receiver)) }
+        Calls {
+            cuts,
+            connections: Mutex::default(),
+            incoming,
+            receiver: Mutex::new(Some(receiver)),
+        }
     }
 }
 
@@ -97,7 +102,12 @@ impl crate::Host {
         }
         let peer = self.peer(self.members().into_iter().find(|other| other.id == member)?);
         let (sender, requests) = mpsc::channel(QUEUE);
-        tokio::spawn(connect(peer, self.member.identity.clone(), self.member.services.cuts.clone(), requests));
+        tokio::spawn(connect(
+            peer,
+            self.member.identity.clone(),
+            self.member.services.cuts.clone(),
+            requests,
+        ));
         all.retain(|_, sender| !sender.is_closed());
         all.insert(key, sender.clone());
         Some(sender)
@@ -105,7 +115,12 @@ impl crate::Host {
 }
 
 /// Opens a connection, and sends requests over it until it ends.
-async fn connect(peer: Peer, identity: Identity, cuts: Arc<Cuts>, mut requests: mpsc::Receiver<Outgoing>) {
+async fn connect(
+    peer: Peer,
+    identity: Identity,
+    cuts: Arc<Cuts>,
+    mut requests: mpsc::Receiver<Outgoing>,
+) {
     let greeted = tokio::time::timeout(GREETING_TIMEOUT, greet(&peer, &identity, Purpose::Calls));
     let why = match greeted.await.unwrap_or_else(|elapsed| Err(elapsed.into())) {
         Ok((stream, Answer::Welcome { .. })) => {
@@ -122,7 +137,11 @@ async fn connect(peer: Peer, identity: Identity, cuts: Arc<Cuts>, mut requests: 
     }
 }
 
-async fn send_requests(stream: PeerStream, cuts: &Cuts, requests: &mut mpsc::Receiver<Outgoing>) -> io::Error {
+async fn send_requests(
+    stream: PeerStream,
+    cuts: &Cuts,
+    requests: &mut mpsc::Receiver<Outgoing>,
+) -> io::Error {
     let (frames, queued) = mpsc::unbounded_channel();
     let waiting = Mutex::new(HashMap::new());
     let waiting = || waiting.lock().expect("no holder of this lock panics");

@@ -72,7 +72,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister => Needs::Keys,
         Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Needs::Keys,
         Rpc::DiscoveryUpdateCheck => Needs::Keys,
-        Rpc::GuardList | Rpc::CutBegin => Needs::User,
+        Rpc::GuardList | Rpc::CutBegin | Rpc::CutDecisions => Needs::User,
         Rpc::KeyspaceCreate | Rpc::KeyspaceAlter | Rpc::KeyspaceDelete | Rpc::KeyspaceSync => {
             Needs::Root
         }

@@ -1,7 +1,9 @@
-//! `quorate.v1.Cut`: begins cuts, and finds the state of a keyspace at a cut. `scan.rs` reads keys from it, and `pace.rs` slows long reads down.
+//! `quorate.v1.Cut`: begins cuts, and finds the state of a keyspace at a cut. `scan.rs` reads keys from it, `shard.rs` adds the unfinished transactions of
+//! shards, and `pace.rs` slows long reads down.
 
 pub mod pace;
 mod scan;
+mod shard;
 
 use crate::access::caller::Known;
 use crate::keyspace::forward::{FORWARDED, Keeper, Members};
@@ -62,6 +64,11 @@ impl Reader {
         })?;
         audit::note_keyspace(&keyspace.name);
         Ok(keyspace)
+    }
+
+    /// The id to which the permissions for a keyspace or a shard belong.
+    fn owner_of_rights(&self, id: u64) -> u64 {
+        self.service.view().keyspaces().whole(id).map_or(id, |whole| whole.id)
     }
 
     fn default_keyspace(&self) -> Keyspace {
@@ -140,7 +147,11 @@ impl CutService {
         all.sort_by(|a, b| a.name.cmp(&b.name));
         let (default, mut keyspaces) = (self.reader.default_keyspace(), Vec::new());
         for keyspace in std::iter::once(&default).chain(all) {
-            if service.may_enter(known, &service.view(), keyspace.id)? {
+            if service.may_enter(
+                known,
+                &service.view(),
+                self.reader.owner_of_rights(keyspace.id),
+            )? {
                 let replica = |id: &u64| pb::KeyspaceReplica { member: *id, ..Default::default() };
                 let replicas = keyspace.members.iter().map(replica).collect();
                 keyspaces.push(pb::KeyspaceInfo { replicas, ..describe(keyspace) });
@@ -195,6 +206,13 @@ impl Cut for CutService {
         request: Request<pb::CutScanRequest>,
     ) -> Result<Response<Self::ScanStream>, Status> {
         scan::open(&self.reader, request).await.map(Response::new)
+    }
+
+    async fn decisions(
+        &self,
+        request: Request<pb::CutDecisionsRequest>,
+    ) -> Result<Response<pb::CutDecisionsResponse>, Status> {
+        shard::decisions(&self.reader, request).await.map(Response::new)
     }
 }
 

@@ -1,5 +1,6 @@
 //! `Cut/Scan`: the keys of a range as they were at a cut.
 
+use super::shard::Unfinished;
 use super::{Reader, Responses, Source, client};
 use crate::access::caller::Known;
 use crate::data::{key_range, leaderless_item};
@@ -41,13 +42,16 @@ pub async fn open(
     let pb::CutScanRequest { cut, keyspace: id, keys } = request.get_ref().clone();
     let (service, known, range) = (reader.service.clone(), Known::of(&request), key_range(keys)?);
     let (keyspace, (sender, receiver)) = (reader.keyspace(id).await, mpsc::channel(1));
-    let mut scan = Scan { service, known, keyspace: id, range, sender };
+    let mut scan = Scan { service, known, keyspace: reader.owner_of_rights(id), range, sender };
     // A caller without the right does not learn whether the keyspace exists.
     scan.check_right()?;
     scan.known = scan.known.unpinned();
     let keyspace = keyspace?;
     match reader.source(&keyspace, cut).await? {
-        Source::Here(view) => tokio::spawn(async move { scan.end(scan.strong(view).await).await }),
+        Source::Here(view) => {
+            let unfinished = Unfinished::of(reader, &view, &request).await?;
+            tokio::spawn(async move { scan.end(scan.strong(view, unfinished).await).await })
+        }
         Source::Replicas(replicas) => {
             tokio::spawn(async move { scan.end(scan.leaderless(&replicas).await).await })
         }
@@ -67,15 +71,10 @@ fn item(pair: KeyValue) -> pb::Item {
 impl Scan {
     /// Checks the right by the present users and roles, not by those of the cut.
     fn check_right(&self) -> Result<(), Status> {
-        self.service.may_touch_in(
-            &self.known,
-            self.keyspace,
-            (&self.range).into(),
-            Right::Read,
-        )
+        self.service.may_touch_in(&self.known, self.keyspace, (&self.range).into(), Right::Read)
     }
 
-    async fn strong(&self, view: Arc<View>) -> Result<(), Status> {
+    async fn strong(&self, view: Arc<View>, unfinished: Unfinished) -> Result<(), Status> {
         let mut rest = Some(self.range.clone());
         while let Some(range) = rest {
             let (view, end) = (view.clone(), range.end.clone());
@@ -83,9 +82,11 @@ impl Scan {
             let page = self.service.background.run(read).await.map_err(errors::unreadable)?;
             let last = page.kvs.last().filter(|_| page.more);
             rest = last.map(|last| KeyRange { key: [&last.key[..], &[0]].concat().into(), end });
-            self.send(page.kvs.into_iter().map(item).collect()).await?;
+            let stored = page.kvs.into_iter().filter(|pair| !unfinished.hides(&pair.key));
+            self.send(stored.map(item).collect()).await?;
         }
-        Ok(())
+        let puts = unfinished.puts.into_values().filter(|item| self.range.contains(&item.key));
+        self.send(puts.collect()).await
     }
 
     /// The keys are in the order of their hashes, so the scan reads all of them.

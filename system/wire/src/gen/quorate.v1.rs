@@ -4947,7 +4947,8 @@ pub struct CutBeginResponse {
     /// The number of the cut.
     #[prost(uint64, tag = "2")]
     pub cut: u64,
-    /// The keyspaces of the cut in which the caller has a permission, the default one first and then by name. They have no sizes and no permissions.
+    /// The keyspaces of the cut in which the caller has a permission, the default one first and then by name. They have no sizes and no permissions. A sharded
+    /// keyspace has one element for each shard, with the names NAME, NAME#1, NAME#2 and so on.
     #[prost(message, repeated, tag = "3")]
     pub keyspaces: ::prost::alloc::vec::Vec<KeyspaceInfo>,
 }
@@ -4957,7 +4958,7 @@ pub struct CutScanRequest {
     /// The number of the cut.
     #[prost(uint64, tag = "1")]
     pub cut: u64,
-    /// The id of one of the cut's keyspaces.
+    /// The id of one of the cut's keyspaces. For a sharded keyspace, scan each of its shards.
     #[prost(uint64, tag = "2")]
     pub keyspace: u64,
     /// The keys; not set for all.
@@ -4967,9 +4968,29 @@ pub struct CutScanRequest {
 /// Some of the keys.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CutScanResponse {
-    /// The keys with their values.
+    /// The keys with their values. A key has no version if a transaction over several shards has committed its value, and the shard has not applied it yet.
     #[prost(message, repeated, tag = "1")]
     pub items: ::prost::alloc::vec::Vec<Item>,
+}
+/// A question about transactions over several shards.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CutDecisionsRequest {
+    /// The number of the cut.
+    #[prost(uint64, tag = "1")]
+    pub cut: u64,
+    /// The id of the shard that decides the transactions.
+    #[prost(uint64, tag = "2")]
+    pub keyspace: u64,
+    /// The ids of the transactions, in the format of the members.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub transactions: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+/// What a shard had decided.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CutDecisionsResponse {
+    /// For each transaction its decision or the lack of one, in the format of the members.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub decisions: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 /// Generated client implementations.
 pub mod cut_client {
@@ -5100,6 +5121,28 @@ pub mod cut_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Cut", "Scan"));
             self.inner.server_streaming(req, path, codec).await
         }
+        /// Tells what a shard had decided about some transactions at a cut. A member calls it for a Scan of another shard; clients do not need it.
+        pub async fn decisions(
+            &mut self,
+            request: impl tonic::IntoRequest<super::CutDecisionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CutDecisionsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Cut/Decisions");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Cut", "Decisions"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -5138,6 +5181,14 @@ pub mod cut_server {
             &self,
             request: tonic::Request<super::CutScanRequest>,
         ) -> std::result::Result<tonic::Response<Self::ScanStream>, tonic::Status>;
+        /// Tells what a shard had decided about some transactions at a cut. A member calls it for a Scan of another shard; clients do not need it.
+        async fn decisions(
+            &self,
+            request: tonic::Request<super::CutDecisionsRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::CutDecisionsResponse>,
+            tonic::Status,
+        >;
     }
     /// Cuts. A cut is a state of all keyspaces with every write that was acknowledged before it began. If it has a write, it also has what the writer's session
     /// had read and written before. Taking a cut stops no client. Backup.Save reads at a cut, too.
@@ -5307,6 +5358,49 @@ pub mod cut_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Cut/Decisions" => {
+                    #[allow(non_camel_case_types)]
+                    struct DecisionsSvc<T: Cut>(pub Arc<T>);
+                    impl<T: Cut> tonic::server::UnaryService<super::CutDecisionsRequest>
+                    for DecisionsSvc<T> {
+                        type Response = super::CutDecisionsResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::CutDecisionsRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Cut>::decisions(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DecisionsSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

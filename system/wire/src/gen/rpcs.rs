@@ -157,6 +157,8 @@ pub enum Rpc {
     CutBegin,
     /// `/quorate.v1.Cut/Scan`
     CutScan,
+    /// `/quorate.v1.Cut/Decisions`
+    CutDecisions,
     /// `/quorate.v1.Redis/Execute`
     RedisExecute,
     /// `/quorate.v1.Streams/Append`
@@ -219,7 +221,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 107] = [
+    pub const ALL: [Rpc; 108] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -298,6 +300,7 @@ impl Rpc {
         Rpc::BackupSave,
         Rpc::CutBegin,
         Rpc::CutScan,
+        Rpc::CutDecisions,
         Rpc::RedisExecute,
         Rpc::StreamsAppend,
         Rpc::StreamsRead,
@@ -410,6 +413,7 @@ impl Rpc {
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             "/quorate.v1.Cut/Begin" => Some(Rpc::CutBegin),
             "/quorate.v1.Cut/Scan" => Some(Rpc::CutScan),
+            "/quorate.v1.Cut/Decisions" => Some(Rpc::CutDecisions),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             "/quorate.v1.Streams/Append" => Some(Rpc::StreamsAppend),
             "/quorate.v1.Streams/Read" => Some(Rpc::StreamsRead),
@@ -524,6 +528,7 @@ impl Rpc {
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
             Rpc::CutBegin => "/quorate.v1.Cut/Begin",
             Rpc::CutScan => "/quorate.v1.Cut/Scan",
+            Rpc::CutDecisions => "/quorate.v1.Cut/Decisions",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
             Rpc::StreamsAppend => "/quorate.v1.Streams/Append",
             Rpc::StreamsRead => "/quorate.v1.Streams/Read",

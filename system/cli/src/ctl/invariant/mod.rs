@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 use quorate_client::native::{CutScanRequest, Item, Keys};
 use quorate_client::{Client, Error};
+use quorate_host::backup::whole_name;
 use quorate_store::DEFAULT_KEYSPACE;
 
 use super::cut::{self, Cut, Losses};
@@ -134,7 +135,8 @@ async fn read<'a>(client: &Client, terms: &[&'a Term]) -> Result<(u64, Found<'a>
     let mut found: Found = terms.iter().map(|term| (&term.keys, Totals::default())).collect();
     for (Selection { keyspace: name, key, is_prefix }, totals) in &mut found {
         let keys = Some(if *is_prefix { Keys::prefix(key) } else { Keys::one(key) });
-        let parts: Vec<_> = cut.list.keyspaces.iter().filter(|info| info.name == *name).collect();
+        let parts: Vec<_> =
+            cut.list.keyspaces.iter().filter(|info| whole_name(info) == name).collect();
         if parts.is_empty() {
             let why = format!("there is no keyspace {name:?}, or the user has no permission in it");
             return Err(cut::broken(&tonic::Status::not_found(why)));

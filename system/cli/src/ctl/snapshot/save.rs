@@ -17,7 +17,7 @@ use quorate_client::native::{
     BackupSaveRequest, KeyspaceInfo, KeyspaceListRequest, KeyspaceListResponse,
 };
 use quorate_client::{Client, Error};
-use quorate_host::backup::{Base, Origin};
+use quorate_host::backup::{Base, Origin, whole_name};
 use quorate_store::DEFAULT_KEYSPACE;
 use tonic::Code;
 
@@ -64,6 +64,9 @@ pub struct Arguments {
     /// Read a stopped member's data directory instead of asking a running one; needs room for a copy of it beside FILE
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
+    /// With --data-dir: save sharded keyspaces too, although their shards may have halves of transactions
+    #[arg(long, requires = "data_dir")]
+    torn_shards: bool,
     /// Save all keyspaces but these
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     without: Vec<String>,
@@ -78,13 +81,15 @@ pub struct Wanted {
     pub without: Vec<String>,
     /// --all was given.
     is_all: bool,
+    /// --torn-shards was given.
+    pub allows_torn: bool,
 }
 
 impl Wanted {
-    pub fn has(&self, name: &String) -> bool {
+    pub fn has(&self, name: &str) -> bool {
         match self.named.is_empty() {
-            true => !self.without.contains(name),
-            false => self.named.contains(name),
+            true => !self.without.iter().any(|other| other == name),
+            false => self.named.iter().any(|other| other == name),
         }
     }
 
@@ -118,6 +123,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         named: global.keyspaces().to_vec(),
         without: arguments.without,
         is_all: arguments.all,
+        allows_torn: arguments.torn_shards,
     };
     if !wanted.named.is_empty() && !wanted.without.is_empty() {
         return Err(Failure::arguments(
@@ -226,18 +232,20 @@ impl Saving<'_> {
 
     /// True if the file has a list of keyspaces, and not only the content of one.
     fn has_list(&self, chosen: &[&KeyspaceInfo]) -> bool {
-        let needs_settings = chosen.iter().any(|keyspace| is_leaderless(keyspace));
+        let needs_settings = chosen.iter().any(|it| is_leaderless(it) || it.sharding.is_some());
         self.wanted.is_all || self.base.is_some() || chosen.len() > 1 || needs_settings
     }
 
     async fn attempt(&self, client: &Client) -> Result<Vec<String>, NotSaved> {
         let list = list(client).await?;
-        if !self.has_list(&choose(&list.keyspaces, self.wanted)?) {
+        let chosen = choose(&list.keyspaces, self.wanted)?;
+        let needs_cut = self.wanted.is_all || chosen.iter().any(|it| it.sharding.is_some());
+        if !self.has_list(&chosen) {
             return self.copy_all(client, &list, 0).await;
         }
         match Cut::begin(client).await {
             Ok(cut) => self.copy_all(client, &cut.list, cut.number).await,
-            Err(error) if error.code() == Some(Code::Unimplemented) && !self.wanted.is_all => {
+            Err(error) if error.code() == Some(Code::Unimplemented) && !needs_cut => {
                 let lines = self.copy_all(client, &list, 0).await?;
                 Ok([lines, vec![NO_CUT.to_owned()]].concat())
             }
@@ -273,7 +281,8 @@ impl Saving<'_> {
         let can_do_without = names.is_empty() && chosen.len() > 1;
         let cannot = |keyspace: &KeyspaceInfo, why: &str| {
             let name = &keyspace.name;
-            let way_out = if can_do_without { wanted.way_out(name) } else { String::new() };
+            let way_out =
+                if can_do_without { wanted.way_out(whole_name(keyspace)) } else { String::new() };
             format!("cannot save keyspace {name:?}: {why}{way_out}")
         };
         for (index, keyspace) in chosen.iter().copied().enumerate() {
@@ -402,15 +411,16 @@ pub const NOTHING_LEFT: &str = "--without leaves nothing to save";
 
 /// The named keyspaces, or all if there are no names.
 fn choose<'a>(all: &'a [KeyspaceInfo], wanted: &Wanted) -> Result<Vec<&'a KeyspaceInfo>, Failure> {
-    let is_unknown = |name: &&String| !all.iter().any(|info| info.name == **name);
+    let is_unknown = |name: &&String| !all.iter().any(|info| whole_name(info) == *name);
     if let Some(name) = wanted.named.iter().chain(&wanted.without).find(is_unknown) {
-        let known: Vec<&str> = all.iter().map(|info| info.name.as_str()).collect();
+        let mut known: Vec<&str> = all.iter().map(whole_name).collect();
+        known.dedup();
         return Err(failed(format!(
             "there is no keyspace {name:?}: there are {}",
             known.join(", ")
         )));
     }
-    let is_chosen = |info: &&KeyspaceInfo| wanted.has(&info.name);
+    let is_chosen = |info: &&KeyspaceInfo| wanted.has(whole_name(info));
     let chosen: Vec<&KeyspaceInfo> = all.iter().filter(is_chosen).collect();
     if chosen.is_empty() { Err(failed(NOTHING_LEFT.to_owned())) } else { Ok(chosen) }
 }

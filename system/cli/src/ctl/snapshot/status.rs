@@ -213,6 +213,7 @@ impl Saved {
         let all = [
             ("replicas", u64::from(settings.replicas)),
             ("readReplicas", u64::from(settings.read_replicas)),
+            ("shards", u64::from(settings.shards)),
             ("write", u64::from(settings.write)),
             ("read", u64::from(settings.read)),
             ("maxBytes", settings.max_bytes),

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use quorate_host::backup::whole_name;
 use quorate_host::rescue::{RescuedKeyspace, Survivor};
 
 use super::partial::Partial;
@@ -47,7 +48,8 @@ fn read_stopped(
     scratch.push(".rescuing");
     let survivor = Survivor::open(data_dir, Path::new(&scratch))?;
     let chosen = choose_left(&survivor, wanted)?;
-    let mut partial = Partial::create(path, (chosen.len() > 1).then(Default::default))?;
+    let mut partial =
+        Partial::create(path, (chosen.len() > 1 || is_sharded(&chosen[0])).then(Default::default))?;
     let mut lines = Vec::new();
     for keyspace in &chosen {
         let mut broken = None;
@@ -84,8 +86,21 @@ fn read_stopped(
             survivor.eventual.iter(),
         ),
     );
+    let sharded = survivor.keyspaces.iter().filter(is_sharded).map(|it| &it.info);
+    let sharded = sharded.filter(|info| whole_name(info) == info.name).map(|info| &info.name);
+    match wanted.allows_torn {
+        true => lines.extend(sharded.filter(|name| wanted.has(name)).map(|name| format!("Warning: {name} may have halves of transactions, and may lack keys that were moving"))),
+        false => lines.extend(wanted.misses(TORN, sharded)),
+    }
     lines.extend(wanted.leaves_out());
     Ok(lines)
+}
+
+/// Why a stopped member's shards are not saved.
+const TORN: &str = "the shards of one member may have halves of transactions (--torn-shards saves them all the same)";
+
+fn is_sharded(keyspace: &&RescuedKeyspace) -> bool {
+    keyspace.info.sharding.is_some()
 }
 
 /// The keyspaces of a stopped member that shall be saved.
@@ -97,8 +112,14 @@ fn choose_left<'a>(
     if let Some(name) = survivor.eventual.iter().find(is_named) {
         return Err(cannot_save_eventual(name));
     }
-    let kept: Vec<&String> =
-        survivor.keyspaces.iter().map(|keyspace| &keyspace.info.name).collect();
+    let is_torn = |keyspace: &&RescuedKeyspace| is_sharded(keyspace) && !wanted.allows_torn;
+    if let Some(torn) =
+        survivor.keyspaces.iter().filter(is_torn).find(|it| is_named(&&it.info.name))
+    {
+        return Err(format!("keyspace {:?} is not saved, because {TORN}", torn.info.name));
+    }
+    let wholes = survivor.keyspaces.iter().filter(|it| whole_name(&it.info) == it.info.name);
+    let kept: Vec<&String> = wholes.map(|keyspace| &keyspace.info.name).collect();
     let others = || survivor.elsewhere.iter().chain(&survivor.eventual);
     let is_nowhere = |name: &&String| !kept.contains(name) && !others().any(|other| other == *name);
     let unknown = wanted.named.iter().find(|name| !kept.contains(name));
@@ -107,7 +128,8 @@ fn choose_left<'a>(
         let (member, kept) = (&survivor.label.name, kept.join(", "));
         return Err(format!("{member} does not keep a keyspace {name:?}: it keeps {kept}"));
     }
-    let is_wanted = |keyspace: &&RescuedKeyspace| wanted.has(&keyspace.info.name);
+    let is_wanted =
+        |keyspace: &&RescuedKeyspace| wanted.has(whole_name(&keyspace.info)) && !is_torn(keyspace);
     let chosen: Vec<&RescuedKeyspace> = survivor.keyspaces.iter().filter(is_wanted).collect();
     if chosen.is_empty() { Err(NOTHING_LEFT.to_owned()) } else { Ok(chosen) }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use quorate_client::data::Session;
-use quorate_client::native::CutScanRequest;
+use quorate_client::native::{CutScanRequest, DataDeleteRequest, DataPutRequest, Operation};
+use quorate_client::native::{KeyspaceAlterRequest, KeyspaceDescribeRequest, Sharding};
 use quorate_client::{Client, Data};
 use serde_json::{Value, json};
 use tonic::Code;
@@ -164,6 +165,90 @@ fn chains_need_their_files(directory: &Path) {
     std::fs::remove_file(directory.join("1.db")).unwrap();
     let error = run(directory, "snapshot restore moved/3.db --data-dir none").failed(1);
     assert!(error.contains("1.db: that file is missing"), "{error}");
+}
+
+/// Spreads the 100 coins of one owner over two of four accounts, again and again, and closes the other two.
+async fn transfer(bank: Data, owner: usize, passed: Arc<AtomicU64>) {
+    for round in 0.. {
+        let write = |slot: usize| {
+            let key = format!("accounts/{owner}/{}", (round + slot) % 4).into();
+            match [round % 100, 100 - round % 100].get(slot) {
+                Some(coins) => Operation::from(DataPutRequest {
+                    key,
+                    value: coins.to_string().into(),
+                    ..Default::default()
+                }),
+                None => Operation::from(DataDeleteRequest { key, ..Default::default() }),
+            }
+        };
+        // The sum is the same whether a failed transfer is applied or not.
+        if bank.transact(Vec::new(), (0..4).map(write).collect()).await.is_ok() && round > 0 {
+            passed.fetch_or(1 << owner, Ordering::Relaxed);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn money_is_conserved_over_shards_while_they_change_and_after_a_restore() {
+    const CHECK: &str =
+        "invariant check 'sum(accounts/*) == 600' 'count(accounts/*) == 12' --keyspace bank";
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let old = Cluster::start(directory, places(3), "first");
+    let endpoint = |member: usize| &old.places[member % 3].client;
+    let at =
+        |member, line: &str| run(directory, &format!("{line} --endpoints {}", endpoint(member)));
+    // With one replica for each shard, most steps of a transaction are calls between members.
+    at(0, "keyspace create bank --shards 3 --replicas 1").ok();
+    at(0, "keyspace create vault --shards 1").ok();
+    let (passed, mut owners) = (Arc::<AtomicU64>::default(), tokio::task::JoinSet::new());
+    for owner in 0..6 {
+        owners.spawn(transfer(data(endpoint(owner), "bank"), owner, passed.clone()));
+    }
+    until("all owners have money", || (passed.load(Ordering::Relaxed) == 0b11_1111).then_some(()));
+    (0..6).for_each(|member| drop(at(member, CHECK).ok()));
+    at(1, "snapshot save 1.db --keyspace bank").ok();
+    let client = Client::with_endpoints([endpoint(0).clone()]).unwrap();
+    let alter = KeyspaceAlterRequest { name: "bank".into(), shards: Some(5), ..Default::default() };
+    client.keyspace_alter(alter).await.unwrap();
+    at(2, "snapshot save --all 2.db --since 1.db").ok();
+    (0..6).for_each(|member| drop(at(member, CHECK).ok()));
+    assert!(
+        at(0, "snapshot save 3.db --keyspace bank#1").failed(5).contains("default, bank, vault")
+    );
+    owners.shutdown().await;
+    drop(old);
+
+    let new = restored(directory, "2.db", 2, &["--keyspace", "bank"]);
+    let at = |line: &str| run(directory, &format!("{line} --endpoints {}", new.places[0].client));
+    at(CHECK).ok();
+    // An ordinary read needs the shards to resolve the transactions that were open at the cut.
+    let read = || {
+        Some(at("get accounts/ --prefix --print-value-only --keyspace bank"))
+            .filter(|it| it.code == Some(0))
+    };
+    let values = until("the accounts can be read", read).out;
+    assert_eq!(values.lines().map(|line| line.parse::<u32>().unwrap()).sum::<u32>(), 600);
+    let client = Client::with_endpoints([new.places[0].client.clone()]).unwrap();
+    let describe = || client.keyspace_describe(KeyspaceDescribeRequest { name: "bank".into() });
+    let sharding =
+        || tokio::runtime::Handle::current().block_on(describe()).ok()?.keyspace?.sharding;
+    let is_done = |it: &Sharding| (it.shards.len(), it.generation, it.moving) == (5, 1, false);
+    tokio::task::block_in_place(|| until("the keys have moved", || sharding().filter(is_done)));
+    at(CHECK).ok();
+    shards_are_saved_together_or_not_at_all(directory);
+}
+
+fn shards_are_saved_together_or_not_at_all(directory: &Path) {
+    let error = run(directory, "snapshot restore 1.db --keyspace bank --as-default").failed(1);
+    assert!(error.contains("is sharded"), "{error}");
+    let save =
+        |flags: &str| run(directory, &format!("snapshot save left.db --data-dir n1 {flags}"));
+    let has_vault = || run(directory, "snapshot status left.db").ok().contains("vault");
+    let told = save("").ok();
+    assert!(told.lines().any(|it| it.contains("--torn-shards") && it.ends_with("vault")), "{told}");
+    assert!(!has_vault() && save("--keyspace vault").failed(1).contains("halves of transactions"));
+    assert!(save("--torn-shards").ok().contains("Warning: vault may have") && has_vault());
 }
 
 /// The values of a keyspace at a cut.

@@ -66,6 +66,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
         Rpc::ConfigList | Rpc::CutBegin => Takes::User,
         Rpc::CutScan => Takes::Rights,
+        Rpc::CutDecisions => Takes::User,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
@@ -346,6 +347,9 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::IdsSetLayout => ids.set_layout(IdsSetLayoutRequest::default()).await.map(drop),
         Rpc::BackupSave => {
             first(backup.save(BackupSaveRequest { keyspace: 99, cut: 0 }).await).await
+        }
+        Rpc::CutDecisions => {
+            cut.decisions(quorate_client::native::CutDecisionsRequest::default()).await.map(drop)
         }
         Rpc::CutBegin => first(cut.begin(quorate_client::native::CutBeginRequest {}).await).await,
         Rpc::CutScan => {
