@@ -13,6 +13,10 @@
 //! on the version ([`Data::put_if`]) can be repeated in any case, because it is applied once at most.
 //! Writes to [serial](Data::serial) keys are the exception: the client repeats them until its timeout, and they are applied once. A batch is not repeated.
 //!
+//! # Transactions
+//!
+//! [`Data::transaction`] runs a closure that reads and writes several keys as one step, and repeats it after a conflict.
+//!
 //! # Sessions
 //!
 //! Calls [in a session](Data::in_session) never go back to an older state, whichever member answers. A member that lacks a write of the session waits for
@@ -33,6 +37,7 @@ mod repeat;
 mod session;
 mod siblings;
 mod streams;
+mod transaction;
 mod updates;
 
 pub use adaptive::Adaptive;
@@ -44,6 +49,7 @@ pub(crate) use repeat::IdleSeries;
 pub use session::Session;
 pub use siblings::Siblings;
 pub use streams::{Changes, Scan};
+pub use transaction::Transaction;
 
 use std::pin::Pin;
 use std::time::Duration;

@@ -28,6 +28,7 @@ mod fault;
 mod level;
 mod read;
 mod replicated;
+mod transaction;
 
 pub use fault::{Fault, WriteFault};
 pub use level::{
@@ -35,6 +36,7 @@ pub use level::{
 };
 pub use read::Read;
 pub use replicated::{PreparedWrite, Replicated};
+pub use transaction::Transaction;
 
 use std::marker::PhantomData;
 use std::time::Duration;

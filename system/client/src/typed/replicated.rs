@@ -30,8 +30,8 @@ use crate::{Error, WriteError};
 /// ```
 #[derive(Debug)]
 pub struct Replicated<T, K = Strong> {
-    keyspace: Keyspace<K>,
-    key: String,
+    pub(super) keyspace: Keyspace<K>,
+    pub(super) key: String,
     value: PhantomData<fn(T) -> T>,
 }
 
@@ -175,7 +175,7 @@ impl<T: Serialize + DeserializeOwned, K: Kind> Replicated<T, K> {
         checked::<K::Level>(served).map_err(WriteFault::Applied)
     }
 
-    fn encode(&self, value: &T) -> Result<String, Fault> {
+    pub(super) fn encode(&self, value: &T) -> Result<String, Fault> {
         serde_json::to_string(value).map_err(|error| self.misfit(&error))
     }
 
@@ -186,7 +186,11 @@ impl<T: Serialize + DeserializeOwned, K: Kind> Replicated<T, K> {
                 self.misfit(&"it is a collection or has concurrent values; `Data` reads those")
             );
         }
-        serde_json::from_slice(&item.value).map(Some).map_err(|error| self.misfit(&error))
+        self.parse(&item.value).map(Some)
+    }
+
+    pub(super) fn parse(&self, value: &[u8]) -> Result<T, Fault> {
+        serde_json::from_slice(value).map_err(|error| self.misfit(&error))
     }
 
     fn misfit(&self, reason: &dyn std::fmt::Display) -> Fault {
