@@ -7,8 +7,10 @@ use std::time::Duration;
 use quorate_base::{Dice, Input, Instant, NodeId};
 use quorate_client::{Client, Options};
 use quorate_node::Node;
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::time::sleep;
 
+use crate::causal::Job;
 use crate::strong::Replica;
 
 /// The number of members. Methods take a member's index, from 0.
@@ -35,6 +37,9 @@ pub(crate) struct State {
     pub has_faults: bool,
     pub answers_to_lose: usize,
     pub trace: Vec<String>,
+    /// The names of the causal keyspaces. The first one has the id 1.
+    pub causal_keyspaces: Vec<String>,
+    causal_jobs: UnboundedSender<Job>,
 }
 
 pub(crate) struct Machine {
@@ -65,6 +70,25 @@ impl State {
         Duration::from_millis(self.dice.between(least, most))
     }
 
+    /// How long a sync of a disk takes.
+    pub fn sync_time(&mut self) -> Duration {
+        self.millis(1, 4)
+    }
+
+    /// The receiving member and the delay of a message; `None` if the network loses the message.
+    pub fn route(&mut self, from: usize, to: NodeId) -> Option<(usize, Duration)> {
+        let to = to.0 as usize - 1;
+        let is_cut = self.machines[from].is_isolated || self.machines[to].is_isolated;
+        let is_lost = is_cut || self.has_faults && self.dice.chance(LOST_MESSAGES);
+        (!is_lost).then(|| (to, self.millis(1, 5)))
+    }
+
+    /// Passes a job to the causal replicas.
+    pub fn submit(&self, job: Job) {
+        // The receiver ends with the program.
+        let _ = self.causal_jobs.send(job);
+    }
+
     pub fn note(&mut self, member: usize, what: impl Display) {
         let seconds = self.origin.elapsed().as_secs_f64();
         self.trace.push(format!("{seconds:8.3} s  {}  {what}", endpoint(member)));
@@ -72,7 +96,11 @@ impl State {
 }
 
 impl Cluster {
-    pub(crate) async fn start(seed: u64, has_faults: bool) -> Cluster {
+    pub(crate) async fn start(
+        seed: u64,
+        has_faults: bool,
+        causal_jobs: UnboundedSender<Job>,
+    ) -> Cluster {
         let machine = |member| Machine {
             strong: Replica::new(node(member)),
             life: 0,
@@ -87,6 +115,8 @@ impl Cluster {
             has_faults,
             answers_to_lose: 0,
             trace: Vec::new(),
+            causal_keyspaces: Vec::new(),
+            causal_jobs,
         })));
         cluster.heal();
         tokio::spawn(cluster.clone().fire_timers());
@@ -102,6 +132,11 @@ impl Cluster {
         let options =
             Options { endpoints: (0..MEMBERS).map(endpoint).collect(), ..Options::default() };
         Client::with_transport(options, Arc::new(self.clone())).expect("there are endpoints")
+    }
+
+    /// Creates a causal keyspace with a replica on each member. It serves gets, puts and deletes.
+    pub fn create_causal_keyspace(&self, name: &str) {
+        self.lock().causal_keyspaces.push(name.to_owned());
     }
 
     /// The running member that leads in the newest term.
@@ -175,8 +210,11 @@ impl Cluster {
         let state = &mut *self.lock();
         let (now, machine) = (state.now(), &mut state.machines[member]);
         let (life, effects) = (machine.life, machine.strong.feed(now, input));
+        if effects.has_installed {
+            state.note(member, "installs a snapshot");
+        }
         if effects.has_written {
-            self.after(state.millis(1, 4), move |cluster| {
+            self.after(state.sync_time(), move |cluster| {
                 let mut state = cluster.lock();
                 let machine = &mut state.machines[member];
                 let durable = (machine.life == life).then(|| machine.strong.sync()).flatten();
@@ -185,17 +223,13 @@ impl Cluster {
             });
         }
         for (to, message) in effects.sends {
-            let to = to.0 as usize - 1;
-            let is_cut = state.machines[member].is_isolated || state.machines[to].is_isolated;
-            if is_cut || state.has_faults && state.dice.chance(LOST_MESSAGES) {
-                continue;
-            }
+            let Some((to, delay)) = state.route(member, to) else { continue };
             let input = Input::Received { from: node(member), message };
-            self.after(state.millis(1, 5), move |cluster| cluster.feed(to, input));
+            self.after(delay, move |cluster| cluster.feed(to, input));
         }
     }
 
-    fn after(&self, delay: Duration, act: impl FnOnce(&Cluster) + Send + 'static) {
+    pub(crate) fn after(&self, delay: Duration, act: impl FnOnce(&Cluster) + Send + 'static) {
         let cluster = self.clone();
         tokio::spawn(async move {
             sleep(delay).await;
@@ -206,6 +240,7 @@ impl Cluster {
     async fn fire_timers(self) {
         loop {
             sleep(TICK).await;
+            self.lock().submit(Job::Tick);
             for member in 0..MEMBERS {
                 let now = self.lock().now();
                 let due = self.lock().machines[member].strong.next_timeout();

@@ -28,10 +28,10 @@
 //! | part | in the simulation |
 //! |---|---|
 //! | the client: types, choice of endpoints, retries, operation ids, sessions, adaptive reads, gRPC messages | the product's code |
-//! | Raft, forwarding to the leader, read indices, the store with its operation ids, bounds on staleness, session tokens | the product's state machines |
-//! | the gRPC service | a short copy for `Get`, `Put`, `Delete` and `NewOperationId` in the strong keyspace `default`. Other calls fail with Unimplemented |
+//! | Raft, forwarding to the leader, read indices, snapshots, the store with its operation ids, causal replicas, bounds on staleness, session tokens | the product's state machines |
+//! | the gRPC service | a short copy for `Get`, `Put`, `Delete`, `Transact`, `Scan` and `NewOperationId` in the strong keyspace `default`, and for the first three in [causal keyspaces](Cluster::create_causal_keyspace). Other calls fail with Unimplemented |
 //! | network, disks, clock | models. A crash loses the writes that were not synced, and all members have one clock |
-//! | TLS, HTTP/2, users, leases, limits, snapshots, other keyspaces | absent |
+//! | TLS, HTTP/2, users, leases, watches, quotas, shards, eventual keyspaces | absent |
 //!
 //! # What the program must do
 //!
@@ -41,6 +41,7 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
+mod causal;
 mod cluster;
 mod service;
 mod strong;
@@ -98,8 +99,13 @@ impl Simulation {
             builder.enable_time().start_paused(true).build().expect("it needs no resources");
         let _names_the_seed = SeedOfPanic(self.seed);
         runtime.block_on(async {
-            let cluster = Cluster::start(self.seed, self.has_faults).await;
-            let result = tokio::time::timeout(TIME_LIMIT, program(cluster.clone())).await;
+            let (sender, jobs) = tokio::sync::mpsc::unbounded_channel();
+            let cluster = Cluster::start(self.seed, self.has_faults, sender).await;
+            let result = tokio::select! {
+                biased;
+                () = causal::run(cluster.clone(), jobs) => unreachable!("the cluster keeps the sender"),
+                result = tokio::time::timeout(TIME_LIMIT, program(cluster.clone())) => result,
+            };
             let late = |_| Err(format!("the program has not ended after {TIME_LIMIT:?}").into());
             let trace = std::mem::take(&mut cluster.lock().trace);
             Run { seed: self.seed, result: result.unwrap_or_else(late), trace }

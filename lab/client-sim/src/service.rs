@@ -1,5 +1,6 @@
-//! The calls that the typed client makes, served from a [replica](crate::strong) by the rules of `data.proto`.
+//! The calls of `quorate.v1.Data`, served from a [replica](crate::strong) by the rules of `data.proto`.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,10 +9,11 @@ use prost::Message;
 use quorate_causal::{Access, Dependencies, Session, SessionError};
 use quorate_node::Request;
 use quorate_store::{
-    Action, Answer, Command, Compare, CompareResult, CompareTarget, Delete, KeyRange, Once, OpId,
-    Put, Range, StoreError, Txn, TxnOp,
+    Action, Answer, Command, Compare, CompareResult, CompareTarget, Delete, KeyRange, KeyValue,
+    MemView, Once, OpId, Put, Range, StoreError, Txn, TxnOp, View, validate,
 };
 use quorate_wire::native::v1 as pb;
+use quorate_wire::native::v1::{condition::Expected, operation, operation_result};
 use quorate_wire::{GUARANTEES_METADATA, KEYSPACE_METADATA, SESSION_METADATA};
 use quorate_wire::{SESSION_WAIT_METADATA, command, failure};
 use tokio::time::{Instant, sleep};
@@ -24,31 +26,98 @@ const KEYSPACE: &str = "default";
 /// The id of the keyspace, and that of the cluster, in session tokens.
 const KEYSPACE_ID: u64 = 0;
 const HISTORY_ID: u64 = 1;
+/// The default of a member's `--max-txn-ops`.
+const MAX_TXN_OPS: usize = 128;
 
 /// A call at a member.
 pub(crate) struct Call {
-    cluster: Cluster,
-    member: usize,
+    pub cluster: Cluster,
+    pub member: usize,
     life: u64,
-    session: Option<Session>,
+    /// The id and the name of the keyspace.
+    pub keyspace: (u64, String),
+    pub session: Option<Session>,
     /// How long the call waits for the writes of its session.
-    wait: Duration,
+    pub wait: Duration,
     pub is_write: bool,
     /// The call as a line of the trace.
     pub line: Option<String>,
 }
 
-fn decode<M: Message + Default>(message: Bytes) -> Result<M, Status> {
+pub(crate) fn decode<M: Message + Default>(message: Bytes) -> Result<M, Status> {
     M::decode(message).map_err(|error| Status::invalid_argument(error.to_string()))
 }
 
-fn absent(what: &str) -> Status {
+pub(crate) fn absent(what: &str) -> Status {
     Status::unimplemented(format!("the simulation does not have {what}"))
 }
 
-fn check_keyspace(name: &str) -> Result<(), Status> {
-    let other = || Status::not_found(format!("the simulation has only the keyspace {KEYSPACE:?}"));
-    (name == KEYSPACE).then_some(()).ok_or_else(other)
+pub(crate) fn text(bytes: &[u8]) -> Cow<'_, str> {
+    String::from_utf8_lossy(bytes)
+}
+
+fn item(pair: KeyValue) -> pb::Item {
+    let version = pair.mod_revision.to_string();
+    pb::Item { key: pair.key, value: pair.value, version, ..Default::default() }
+}
+
+fn single(key: Bytes) -> Range {
+    Range { range: KeyRange::single(key), ..Range::default() }
+}
+
+fn compare(condition: pb::Condition) -> Result<Compare, Status> {
+    let (result, target) = match condition.expected {
+        // A key that does not exist has the revision 0, and no key has a negative one.
+        Some(Expected::Version(version)) if !version.is_empty() => {
+            (CompareResult::Equal, CompareTarget::Mod(version.parse().unwrap_or(-1)))
+        }
+        Some(Expected::Version(_) | Expected::Exists(false)) => {
+            (CompareResult::Equal, CompareTarget::Mod(0))
+        }
+        Some(Expected::Exists(true)) => (CompareResult::NotEqual, CompareTarget::Mod(0)),
+        Some(Expected::Value(value)) => (CompareResult::Equal, CompareTarget::Value(value)),
+        None => return Err(Status::invalid_argument("a condition is empty")),
+    };
+    Ok(Compare { range: KeyRange::single(condition.key), result, target })
+}
+
+/// An operation for the store, and its words in the trace.
+fn convert(operation: pb::Operation) -> Result<(TxnOp, String), Status> {
+    match operation.kind {
+        Some(operation::Kind::Get(pb::DataGetRequest { key, .. })) => {
+            Ok((TxnOp::Range(single(key.clone())), format!("get {:?}", text(&key))))
+        }
+        Some(operation::Kind::Put(pb::DataPutRequest { key, value, lease: 0, .. })) => {
+            let words = format!("put {:?} = {}", text(&key), text(&value));
+            Ok((TxnOp::Put(Put { key, value, ..Put::default() }), words))
+        }
+        Some(operation::Kind::Delete(pb::DataDeleteRequest { key, .. })) => {
+            let words = format!("delete {:?}", text(&key));
+            Ok((TxnOp::Delete(Delete { range: KeyRange::single(key), prev_kv: false }), words))
+        }
+        Some(operation::Kind::Put(_) | operation::Kind::Update(_)) | None => {
+            Err(absent("leases, counters, sets or hashes"))
+        }
+    }
+}
+
+/// The result of an operation in a transaction that has made this revision.
+fn result(answer: Answer, revision: i64) -> pb::OperationResult {
+    let kind = if let Answer::Range(found) = answer {
+        let item = found.kvs.into_iter().next().map(item);
+        operation_result::Kind::Get(pb::DataGetResponse { item, ..Default::default() })
+    } else if let Answer::Delete { deleted, .. } = answer {
+        operation_result::Kind::Delete(pb::DataDeleteResponse {
+            served: None,
+            existed: deleted > 0,
+        })
+    } else {
+        operation_result::Kind::Put(pb::DataPutResponse {
+            served: None,
+            version: revision.to_string(),
+        })
+    };
+    pb::OperationResult { kind: Some(kind) }
 }
 
 fn served(level: pb::Level, staleness_ms: Option<u64>, revision: i64) -> Option<pb::Served> {
@@ -59,7 +128,8 @@ fn served(level: pb::Level, staleness_ms: Option<u64>, revision: i64) -> Option<
 impl Call {
     pub fn new(cluster: Cluster, member: usize, life: u64) -> Call {
         let wait = Duration::from_secs(2);
-        Call { cluster, member, life, session: None, wait, is_write: false, line: None }
+        let keyspace = (KEYSPACE_ID, KEYSPACE.to_owned());
+        Call { cluster, member, life, keyspace, session: None, wait, is_write: false, line: None }
     }
 
     pub fn token(&self) -> Option<String> {
@@ -69,8 +139,10 @@ impl Call {
     /// Returns the encoded response.
     pub async fn serve(&mut self, head: &Parts, message: Bytes) -> Result<Vec<u8>, Status> {
         let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
-        check_keyspace(text(KEYSPACE_METADATA).unwrap_or(KEYSPACE))?;
-        if let Some(token) = text(SESSION_METADATA) {
+        let name = text(KEYSPACE_METADATA).unwrap_or(KEYSPACE);
+        self.keyspace = (self.keyspace_id(name)?, name.to_owned());
+        let is_causal = self.keyspace.0 != KEYSPACE_ID;
+        if let Some(token) = text(SESSION_METADATA).or(is_causal.then_some("new")) {
             let guarantees = text(GUARANTEES_METADATA).unwrap_or("all");
             let resume = || Session::resume(HISTORY_ID, &token.parse()?, guarantees.parse()?);
             let refused = |error: SessionError| Status::invalid_argument(error.to_string());
@@ -79,6 +151,20 @@ impl Call {
         let wait = text(SESSION_WAIT_METADATA).and_then(|wait| wait.parse().ok());
         self.wait = wait.map_or(self.wait, Duration::from_millis);
         match head.uri.path() {
+            "/quorate.v1.Keyspace/Describe" => {
+                let pb::KeyspaceDescribeRequest { name } = decode(message)?;
+                let kind = match self.keyspace_id(&name)? {
+                    KEYSPACE_ID => pb::KeyspaceKind::Strong.into(),
+                    _ => pb::KeyspaceKind::Causal.into(),
+                };
+                let keyspace = Some(pb::KeyspaceInfo { name, kind, ..Default::default() });
+                Ok(pb::KeyspaceResponse { header: None, keyspace }.encode_to_vec())
+            }
+            path if is_causal => self.serve_causal(path, message).await,
+            "/quorate.v1.Data/Scan" => Ok(self.scan(decode(message)?).await?.encode_to_vec()),
+            "/quorate.v1.Data/Transact" => {
+                Ok(self.transact(decode(message)?).await?.encode_to_vec())
+            }
             "/quorate.v1.Data/Get" => Ok(self.get(decode(message)?).await?.encode_to_vec()),
             "/quorate.v1.Data/Put" => Ok(self.put(decode(message)?).await?.encode_to_vec()),
             "/quorate.v1.Data/Delete" => Ok(self.delete(decode(message)?).await?.encode_to_vec()),
@@ -90,20 +176,23 @@ impl Call {
                 };
                 Ok(pb::DataNewOperationIdResponse { operation_id: Some(id) }.encode_to_vec())
             }
-            "/quorate.v1.Keyspace/Describe" => {
-                let pb::KeyspaceDescribeRequest { name } = decode(message)?;
-                check_keyspace(&name)?;
-                let kind = pb::KeyspaceKind::Strong.into();
-                let keyspace = Some(pb::KeyspaceInfo { name, kind, ..Default::default() });
-                Ok(pb::KeyspaceResponse { header: None, keyspace }.encode_to_vec())
-            }
             path => Err(absent(path)),
         }
     }
 
-    async fn get(&mut self, get: pb::DataGetRequest) -> Result<pb::DataGetResponse, Status> {
-        self.line = Some(format!("get {:?}", String::from_utf8_lossy(&get.key)));
-        let (mut level, mut staleness_ms) = match get.level() {
+    fn keyspace_id(&self, name: &str) -> Result<u64, Status> {
+        let causal = self.cluster.lock().causal_keyspaces.iter().position(|it| it == name);
+        let id = (name == KEYSPACE).then_some(KEYSPACE_ID).or(causal.map(|at| at as u64 + 1));
+        id.ok_or_else(|| Status::not_found(format!("the simulation has no keyspace {name:?}")))
+    }
+
+    /// The state for a read at a level, and how the read is served.
+    async fn show(
+        &mut self,
+        level: pb::Level,
+        max_staleness_ms: Option<u64>,
+    ) -> Result<(View<MemView>, Option<pb::Served>), Status> {
+        let (mut level, mut staleness_ms) = match level {
             pb::Level::Local => (pb::Level::Local, self.await_session().await?),
             pb::Level::Causal | pb::Level::Sequential => {
                 (pb::Level::Sequential, self.await_session().await?)
@@ -113,72 +202,128 @@ impl Call {
             }
         };
         let is_too_old = |most| staleness_ms.is_none_or(|age| age > most);
-        if level == pb::Level::Linearizable || get.max_staleness_ms.is_some_and(is_too_old) {
+        if level == pb::Level::Linearizable || max_staleness_ms.is_some_and(is_too_old) {
             self.await_read_index().await?;
             (level, staleness_ms) = (pb::Level::Linearizable, Some(0));
         }
         let view = self.with_process(|process| process.view.clone())?;
-        let range = Range { range: KeyRange::single(get.key), ..Range::default() };
-        let item = view.range(&range).expect(MEMORY).kvs.into_iter().next().map(|pair| {
-            let version = pair.mod_revision.to_string();
-            pb::Item { key: pair.key, value: pair.value, version, ..Default::default() }
-        });
         self.observe(Access::Read, view.revision());
-        let value = item.as_ref().map_or("nothing".into(), |it| String::from_utf8_lossy(&it.value));
-        self.line = self.line.take().map(|line| format!("{line} = {value} ({level:?})"));
         let served = served(level, staleness_ms, view.revision());
+        Ok((view, served))
+    }
+
+    async fn get(&mut self, get: pb::DataGetRequest) -> Result<pb::DataGetResponse, Status> {
+        self.line = Some(format!("get {:?}", text(&get.key)));
+        let (view, served) = self.show(get.level(), get.max_staleness_ms).await?;
+        let item = view.range(&single(get.key)).expect(MEMORY).kvs.into_iter().next().map(item);
+        let value = item.as_ref().map_or("nothing".into(), |it| text(&it.value));
+        let level = served.clone().unwrap_or_default().level();
+        self.line = self.line.take().map(|line| format!("{line} = {value} ({level:?})"));
         Ok(pb::DataGetResponse { served, item, ..Default::default() })
     }
 
-    async fn put(&mut self, put: pb::DataPutRequest) -> Result<pb::DataPutResponse, Status> {
-        let pb::DataPutRequest { key, value, lease, if_version, operation_id, .. } = put;
-        let texts = [&key, &value].map(|bytes| String::from_utf8_lossy(bytes));
-        self.line = Some(format!("put {:?} = {}", texts[0], texts[1]));
-        if lease != 0 {
-            return Err(absent("leases"));
+    /// Answers with one message. A continuation is the revision of the scan and the last key.
+    async fn scan(&mut self, scan: pb::DataScanRequest) -> Result<pb::DataScanResponse, Status> {
+        let pb::Keys { key, prefix, start, end } = scan.keys.clone().unwrap_or_default();
+        self.line = Some(format!("scan {:?}", text(&prefix)));
+        let (view, served, revision, last) = match scan.continuation.split_first_chunk() {
+            None => {
+                let (view, served) = self.show(scan.level(), scan.max_staleness_ms).await?;
+                (view.clone(), served, view.revision(), &[][..])
+            }
+            Some((revision, last)) => {
+                let (view, _) = self.show(pb::Level::Linearizable, None).await?;
+                let revision = i64::from_be_bytes(*revision);
+                (view, served(pb::Level::Local, None, revision), revision, last)
+            }
+        };
+        let range = KeyRange::prefix(prefix);
+        let found =
+            view.range(&Range { range, revision, keys_only: scan.keys_only, ..Range::default() });
+        let mut pairs = found.map_err(|_| Status::invalid_argument("a wrong continuation"))?.kvs;
+        pairs.retain(|KeyValue { key: found, .. }| {
+            let is_inside = *found >= start && (end.is_empty() || *found < end);
+            is_inside && (key.is_empty() || *found == key) && found[..] > *last
+        });
+        let mut continuation = Bytes::new();
+        if (1..pairs.len() as u64).contains(&scan.limit) {
+            pairs.truncate(scan.limit as usize);
+            continuation =
+                [&revision.to_be_bytes()[..], &pairs[pairs.len() - 1].key].concat().into();
         }
-        let operation = TxnOp::Put(Put { key: key.clone(), value, ..Put::default() });
-        let (_, revision) = self.write(key, if_version, operation, operation_id).await?;
-        let served = served(pb::Level::Linearizable, Some(0), revision);
-        Ok(pb::DataPutResponse { served, version: revision.to_string() })
+        let items = pairs.into_iter().map(item).collect();
+        Ok(pb::DataScanResponse { served, items, continuation, session: String::new() })
+    }
+
+    async fn put(&mut self, put: pb::DataPutRequest) -> Result<pb::DataPutResponse, Status> {
+        let (key, if_version, id) = (put.key.clone(), put.if_version.clone(), put.operation_id);
+        let served = self.write(key, if_version, id, operation::Kind::Put(put)).await?.served;
+        Ok(pb::DataPutResponse { version: served.clone().unwrap_or_default().position, served })
     }
 
     async fn delete(
         &mut self,
         delete: pb::DataDeleteRequest,
     ) -> Result<pb::DataDeleteResponse, Status> {
-        let pb::DataDeleteRequest { key, if_version, operation_id, .. } = delete;
-        self.line = Some(format!("delete {:?}", String::from_utf8_lossy(&key)));
-        let operation =
-            TxnOp::Delete(Delete { range: KeyRange::single(key.clone()), prev_kv: false });
-        let (answers, revision) = self.write(key, if_version, operation, operation_id).await?;
-        let existed = matches!(answers[..], [Answer::Delete { deleted: 1, .. }]);
-        Ok(pb::DataDeleteResponse {
-            served: served(pb::Level::Linearizable, Some(0), revision),
-            existed,
-        })
+        let pb::DataDeleteRequest { key, if_version, operation_id: id, .. } = delete.clone();
+        let answer = self.write(key, if_version, id, operation::Kind::Delete(delete)).await?;
+        let result = &answer.results[0].kind;
+        let existed = matches!(result, Some(operation_result::Kind::Delete(it)) if it.existed);
+        Ok(pb::DataDeleteResponse { served: answer.served, existed })
     }
 
-    /// Replicates one operation as a transaction. Returns its answers and its revision.
+    /// Runs one write as a transaction.
     async fn write(
         &mut self,
         key: Bytes,
         if_version: Option<String>,
-        operation: TxnOp,
-        id: Option<pb::OperationId>,
-    ) -> Result<(Vec<Answer>, i64), Status> {
-        self.is_write = true;
-        if key.is_empty() {
-            return Err(Status::invalid_argument("the key is empty"));
+        operation_id: Option<pb::OperationId>,
+        kind: operation::Kind,
+    ) -> Result<pb::DataTransactResponse, Status> {
+        let conditions = Vec::from_iter(if_version.map(|it| pb::Condition::version(key, it)));
+        let operations = vec![pb::Operation { kind: Some(kind) }];
+        let request =
+            pb::DataTransactRequest { conditions, operations, operation_id, ..Default::default() };
+        self.transact(request).await
+    }
+
+    async fn transact(
+        &mut self,
+        request: pb::DataTransactRequest,
+    ) -> Result<pb::DataTransactResponse, Status> {
+        let level = request.level();
+        let compares = request.conditions.into_iter().map(compare).collect::<Result<_, _>>()?;
+        let (success, words): (Vec<_>, Vec<_>) =
+            request.operations.into_iter().map(convert).collect::<Result<_, _>>()?;
+        self.line = Some(words.join(", "));
+        self.is_write = success.iter().any(|operation| !matches!(operation, TxnOp::Range(_)));
+        let txn = Txn { compares, success, failure: Vec::new() };
+        validate::check_txn(&txn, MAX_TXN_OPS)
+            .map_err(|error| Status::invalid_argument(format!("{error:?}")))?;
+        let (answer, served, revision) = if self.is_write {
+            let (answer, revision) = self.replicate(Action::Txn(txn), request.operation_id).await?;
+            (answer, served(pb::Level::Linearizable, Some(0), revision), revision)
+        } else {
+            let (view, served) = self.show(level, request.max_staleness_ms).await?;
+            (view.read_txn(&txn).expect(MEMORY), served, view.revision())
+        };
+        let Answer::Txn { succeeded: true, answers } = answer else {
+            let refusal = Status::aborted("a condition does not hold");
+            return Err(failure::attach(&refusal, &failure::of_code(&refusal, true)));
+        };
+        if self.is_write {
+            self.observe(Access::Write, revision);
         }
-        // A key that does not exist has the revision 0, and no key has a negative one.
-        let compares = Vec::from_iter(if_version.map(|version| {
-            let revision = if version.is_empty() { 0 } else { version.parse().unwrap_or(-1) };
-            let (result, target) = (CompareResult::Equal, CompareTarget::Mod(revision));
-            Compare { range: KeyRange::single(key), result, target }
-        }));
-        let mut action =
-            Action::Txn(Txn { compares, success: vec![operation], failure: Vec::new() });
+        let results = answers.into_iter().map(|answer| result(answer, revision)).collect();
+        Ok(pb::DataTransactResponse { served, results })
+    }
+
+    /// Passes an action through the log. Returns its answer and its revision.
+    async fn replicate(
+        &mut self,
+        mut action: Action,
+        id: Option<pb::OperationId>,
+    ) -> Result<(Answer, i64), Status> {
         if let Some(pb::OperationId { client, sequence }) = id {
             let (received, request) =
                 (self.cluster.lock().now().0 / 1_000, command::checksum(&action));
@@ -193,14 +338,7 @@ impl Call {
         };
         self.observe(Access::Read, outcome.revision);
         match outcome.result {
-            Ok(Answer::Txn { succeeded: true, answers }) => {
-                self.observe(Access::Write, outcome.revision);
-                Ok((answers, outcome.revision))
-            }
-            Ok(_) => {
-                let refusal = Status::aborted("the key has another version");
-                Err(failure::attach(&refusal, &failure::of_code(&refusal, true)))
-            }
+            Ok(answer) => Ok((answer, outcome.revision)),
             Err(StoreError::OperationForgotten) => {
                 Err(Status::unknown("the operation id has expired"))
             }

@@ -1,15 +1,17 @@
 //! One replica of a strong keyspace: the product's node and store, over a disk in memory.
 //!
-//! The log is never compacted. So no member needs a snapshot, and a restarted member applies its log from the beginning.
+//! A member saves its state and compacts its log every few entries. So even short programs see members that restart from a saved state, and members that
+//! catch up by a snapshot.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId, Ticket, Turn};
 use quorate_cluster::{Disk, Platter};
 use quorate_node::{Config, Event, Freshness, GroupId, Message, Node, Request, Strong, Tagged};
-use quorate_raft::{self as raft, Entry, Membership};
-use quorate_store::{Applier, MemEngine, MemView, Options, Outcome, View};
+use quorate_raft::{self as raft, Entry, LogId, Membership};
+use quorate_store::{Applier, Chunk, Installer, MemEngine, MemView, Options, Outcome, View};
 use quorate_wire::command;
 
 use crate::cluster::{MEMBERS, node};
@@ -17,11 +19,15 @@ use crate::cluster::{MEMBERS, node};
 const GROUP: GroupId = GroupId(0);
 /// The time after which a member gives up a write or a read.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(4);
+/// The number of applied entries after which a member saves its state.
+const SAVE_EVERY: u64 = 8;
 pub(crate) const MEMORY: &str = "memory does not fail";
 
 pub(crate) struct Replica {
     id: NodeId,
     disk: Disk,
+    /// The state that survives a crash.
+    saved: View<MemView>,
     /// `None` while the member is down.
     pub process: Option<Process>,
 }
@@ -46,16 +52,31 @@ pub(crate) struct Process {
 pub(crate) struct Effects {
     pub sends: Vec<(NodeId, Tagged<Message>)>,
     pub has_written: bool,
+    pub has_installed: bool,
 }
 
 pub(crate) fn request(body: Request) -> Input<Node> {
     Input::Request(Tagged { group: GROUP, body })
 }
 
+/// Opens a state from a snapshot that is one chunk.
+fn install(chunk: &Bytes) -> (Applier<MemEngine>, View<MemView>) {
+    let mut installer = Installer::new(MemEngine::new()).expect(MEMORY);
+    installer.push(chunk).expect("the network damages nothing");
+    let mut applier = installer.finish(Options::default()).expect(MEMORY);
+    let view = applier.publish().expect(MEMORY).view;
+    (applier, view)
+}
+
+fn snapshot(view: &View<MemView>) -> Chunk {
+    view.chunk(None, usize::MAX).expect(MEMORY)
+}
+
 impl Replica {
     pub fn new(id: NodeId) -> Replica {
         let disk = Disk::new(Platter::new(Membership::of((0..MEMBERS).map(node))));
-        Replica { id, disk, process: None }
+        let mut empty = Applier::open(MemEngine::new(), Options::default()).expect(MEMORY);
+        Replica { id, disk, saved: empty.publish().expect(MEMORY).view, process: None }
     }
 
     pub fn start(&mut self, life: u64, dice: Dice, now: Instant) {
@@ -68,13 +89,22 @@ impl Replica {
             max_cached_bytes: 16 << 20,
             max_held_entries: 1_000,
         };
-        let config =
-            Config { raft, catchup_entries: 0, patience: PATIENCE, promotes_learners: false };
-        let group = Strong::new(config, self.disk.platter.restored(0), dice, now);
-        let mut applier = Applier::open(MemEngine::new(), Options::default()).expect(MEMORY);
+        let config = Config {
+            raft,
+            catchup_entries: SAVE_EVERY,
+            patience: PATIENCE,
+            promotes_learners: false,
+        };
+        let ((index, term), platter) = (self.saved.applied(), &mut self.disk.platter);
+        // The saved state may be ahead of the synced log.
+        if platter.base.index < index && platter.term_at(index) != Some(term) {
+            platter.restart_after(LogId { term, index }, platter.membership.clone());
+        }
+        let group = Strong::new(config, platter.restored(index), dice, now);
+        let (applier, view) = install(&snapshot(&self.saved).data);
         self.process = Some(Process {
             turn: Turn::new(Node::new([(GROUP, group)].into())),
-            view: applier.publish().expect(MEMORY).view,
+            view,
             applier,
             freshness: Freshness::default(),
             origin: self.id.0 << 32 | life,
@@ -115,7 +145,26 @@ impl Replica {
                 .extend(batch.writes.into_iter().map(|(ticket, it)| (ticket, it.body)));
             for event in batch.events {
                 match event.body {
-                    Event::Committed(entries) => inputs.push(request(process.apply(&entries))),
+                    Event::Committed(entries) => {
+                        inputs.push(request(process.apply(&entries)));
+                        let index = process.view.applied().0;
+                        if index >= self.saved.applied().0 + SAVE_EVERY {
+                            self.saved = process.view.clone();
+                            inputs.push(request(Request::Synced { index }));
+                        }
+                    }
+                    Event::Raft(raft::Event::ChunkNeeded { to, after }) => {
+                        let (index, Chunk { data, cursor: next, done }) =
+                            (process.view.applied().0, snapshot(&process.view));
+                        let chunk = raft::Request::Chunk { to, index, after, next, data, done };
+                        inputs.push(request(Request::Raft(chunk)));
+                    }
+                    Event::Raft(raft::Event::InstallChunk { meta, data, .. }) => {
+                        (process.applier, process.view) = install(&data);
+                        (self.saved, effects.has_installed) = (process.view.clone(), true);
+                        let installed = raft::Request::Installed { last: meta.last };
+                        inputs.extend([Request::Raft(installed), process.apply(&[])].map(request));
+                    }
                     Event::ReadReady { tokens, index } => {
                         process.read_indices.extend(tokens.into_iter().map(|token| (token, index)));
                     }
@@ -124,13 +173,17 @@ impl Replica {
                         inputs.push(request(Request::Raft(raft::Request::LogRead { to, entries })));
                     }
                     // The call of a failed read ends by its own timeout.
-                    Event::Status { .. } | Event::ReadFailed { .. } => {}
+                    Event::Status { .. }
+                    | Event::ReadFailed { .. }
+                    | Event::Raft(raft::Event::ChunksDone { .. }) => {}
                     event @ (Event::Raft(_)
                     | Event::Told { .. }
                     | Event::Leases { .. }
                     | Event::AskFailed { .. }
                     | Event::Act(_)
-                    | Event::Closed { .. }) => unreachable!("{event:?} needs leases or snapshots"),
+                    | Event::Closed { .. }) => {
+                        unreachable!("{event:?} needs leases or other groups")
+                    }
                 }
             }
         }

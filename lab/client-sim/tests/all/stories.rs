@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use quorate_client::Client;
 use quorate_client::data::{Preferences, Session};
+use quorate_client::native::{DataScanRequest, Keys};
 use quorate_client::typed::{
     Bounded, Eventual, Fault, PreparedWrite, Replicated, Sequential, Strong, WriteFault,
 };
 use quorate_client_sim::{Cluster, MEMBERS, Outcome, Simulation};
 use tokio::time::sleep;
 
-fn story(program: impl AsyncFnOnce(Cluster) -> Outcome<()>) {
+pub fn story(program: impl AsyncFnOnce(Cluster) -> Outcome<()>) {
     let run = Simulation::without_faults(1).run(program);
     assert!(run.result.is_ok(), "{run:#?}");
 }
@@ -19,7 +20,7 @@ async fn number(client: &Client, session: &Session) -> Outcome<Replicated<u32>> 
     Ok(client.open::<Strong>("default").await?.in_session(session).replicated("n"))
 }
 
-fn follower(cluster: &Cluster) -> usize {
+pub fn follower(cluster: &Cluster) -> usize {
     (cluster.leader().expect("a leader") + 1) % MEMBERS
 }
 
@@ -108,6 +109,57 @@ fn a_prepared_write_is_applied_once_through_restarts_of_the_program_and_of_all_m
         sleep(Duration::from_secs(30)).await;
         assert!(matches!(after.commit(&write).await, Err(WriteFault::Unknown(_))));
         assert_eq!(after.get().await?.into_value(), Some(2));
+        Ok(())
+    });
+}
+
+#[test]
+fn a_member_that_caught_up_by_a_snapshot_recognises_a_repeated_write() {
+    let run = Simulation::without_faults(1).run(async |cluster| {
+        let (behind, n) = (follower(&cluster), number(&cluster.client(), &Session::new()).await?);
+        cluster.crash(behind);
+        let write = n.prepare(|_| 1).await?;
+        n.commit(&write).await?;
+        for value in 2..=40 {
+            n.set(&value).await?;
+        }
+        cluster.heal();
+        let client = cluster.client().only(&format!("member-{behind}"))?;
+        let at_behind = number(&client, &Session::new()).await?;
+        // The second round runs on the state that the member has saved.
+        for _ in 0..2 {
+            assert_eq!(at_behind.get().await?.into_value(), Some(40));
+            at_behind.commit(&write).await?;
+            cluster.crash(behind);
+            cluster.heal();
+        }
+        Ok(format!("member-{behind}  installs a snapshot"))
+    });
+    let line = run.result.as_ref().unwrap_or_else(|_| panic!("{run:#?}"));
+    assert!(run.trace.iter().any(|found| found.ends_with(line)), "{run:#?}");
+}
+
+#[test]
+fn the_pages_of_a_scan_show_one_state() {
+    story(async |cluster| {
+        let data = cluster.client().data();
+        for key in ["a", "b/1", "b/2", "b/3", "c"] {
+            data.put(key, "old").await?;
+        }
+        let request =
+            DataScanRequest { keys: Some(Keys::prefix("b/")), limit: 2, ..Default::default() };
+        let mut first = data.scan_request(request.clone());
+        let mut items = first.rest().await?;
+        data.put("b/3", "new").await?;
+        let continuation = first.continuation().to_vec().into();
+        let mut second = data.scan_request(DataScanRequest { continuation, ..request });
+        items.extend(second.rest().await?);
+        let pairs: Vec<_> = items.iter().map(|item| [&item.key, &item.value]).collect();
+        assert_eq!(pairs, [["b/1", "old"], ["b/2", "old"], ["b/3", "old"]]);
+        assert!(second.continuation().is_empty());
+        let between = Keys { start: "b/3".into(), end: "c".into(), ..Keys::all() };
+        let items = data.scan(between).rest().await?;
+        assert_eq!(items.iter().map(|item| &item.value).collect::<Vec<_>>(), ["new"]);
         Ok(())
     });
 }
