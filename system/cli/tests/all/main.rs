@@ -3,6 +3,7 @@
 mod commands;
 mod contract;
 mod faults;
+mod isolation;
 mod redis;
 mod services;
 mod support;
