@@ -22,7 +22,7 @@ use super::backup::{
 /// The keyspaces besides the default one, with their settings.
 const KEYSPACES: [(&str, &[&str]); 3] = [
     ("orders", &["--max-keys", "100000"]),
-    ("carts", &["--replicas", "1", "--max-bytes", "1G"]),
+    ("carts", &["--replicas", "1", "--read-replicas", "1", "--max-bytes", "1G"]),
     ("logs", &["--replicas", "3", "--max-leases", "7", "--max-watchers", "9"]),
 ];
 
@@ -144,6 +144,19 @@ fn until_settled(cluster: &Cluster, name: &str) {
     }
 }
 
+fn until_one_read_replica(cluster: &Cluster, name: &str) {
+    let (end, endpoint) = (Instant::now() + PATIENCE, &cluster.places[0].client);
+    loop {
+        let described = json(&["keyspace", "describe", name, "--endpoints", endpoint]);
+        let replicas = described["replicas"].as_array().expect("a list").iter();
+        if replicas.filter(|replica| replica["readReplica"] == true).count() == 1 {
+            return until_settled(cluster, name);
+        }
+        assert!(Instant::now() < end, "{name} gets no read replica: {described}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn all_keyspaces_are_saved_under_load_and_restored_as_three_members_and_as_one() {
     let directory = directory();
@@ -182,6 +195,7 @@ async fn all_keyspaces_are_saved_under_load_and_restored_as_three_members_and_as
         if count == 3 {
             run(&new, &["keyspace", "alter", "logs", "--replicas", "3"]);
             until_settled(&new, "logs");
+            until_one_read_replica(&new, "carts");
         }
         // New keyspaces get ids that were never used, and what is written after the restore lasts.
         run(&new, &["keyspace", "create", "more"]);

@@ -6,6 +6,7 @@ use quorate_client::native::data_client::DataClient;
 use quorate_client::native::{
     DataBatchRequest, DataDeleteRequest, DataGetRequest, DataGetResponse, DataPutRequest,
     DataScanRequest, DataTransactRequest, KeyspaceDescribeRequest, Level, Operation,
+    PlacementSetRequest,
 };
 use quorate_wire::{SESSION_METADATA, SESSION_WAIT_METADATA, failure};
 use tonic::metadata::MetadataMap;
@@ -13,6 +14,7 @@ use tonic::{Request, Status};
 
 use super::data_freshness::with_relays;
 use super::placement::{client_of, run};
+use crate::support::api::MemberRemoveRequest;
 use crate::support::client::Line;
 use crate::support::{Cluster, Code, Kind, eventually};
 
@@ -52,9 +54,12 @@ async fn roles(cluster: &Cluster) -> Option<[Vec<usize>; 2]> {
     let info = client_of(cluster).keyspace_describe(request).await.ok()?.keyspace?;
     let with_role = |read_replica| {
         let replicas = info.replicas.iter().filter(|it| it.read_replica == read_replica);
-        replicas.map(|it| it.name[1..].parse::<usize>().unwrap() - 1).collect()
+        // A removed member has no name.
+        replicas
+            .map(|it| Some(it.name.get(1..)?.parse::<usize>().unwrap() - 1))
+            .collect::<Option<_>>()
     };
-    (!info.moves).then(|| [false, true].map(with_role))
+    Some([with_role(false)?, with_role(true)?]).filter(|_| !info.moves)
 }
 
 /// The tokens of new sessions after each kind of call.
@@ -134,4 +139,25 @@ async fn a_read_replica_answers_by_itself_and_keeps_its_promises_when_it_is_cut_
         .await;
     run(&cluster, "downgrade validate 0.1.0+8").await.ok();
     assert_eq!(shown(at_voter.get(get(Level::Linearizable, None)).await).0, "new");
+    a_removed_read_replica_is_replaced(&cluster, voter, reader).await;
+}
+
+/// The member `drained` is the only one that can take the place of the removed one.
+async fn a_removed_read_replica_is_replaced(cluster: &Cluster, voter: usize, drained: usize) {
+    let (client, removed) = (client_of(cluster), 3 - voter - drained);
+    run(cluster, "keyspace alter prices --read-replicas 1").await.ok();
+    let has_reader = async |reader| roles(cluster).await == Some([vec![voter], vec![reader]]);
+    eventually("the read replica returns", PATIENCE, async || has_reader(removed).await).await;
+    let id = cluster.client_of(removed).await.status().await.unwrap().header.unwrap().member_id;
+    // A member cannot be removed until the others have been connected for some seconds.
+    let at_voter = client.only(cluster.endpoint(voter)).unwrap();
+    let remove = async || at_voter.member_remove(MemberRemoveRequest { id }).await.is_ok();
+    eventually("the member is removed", PATIENCE, remove).await;
+    let member = cluster.client_of(drained).await.status().await.unwrap().header.unwrap().member_id;
+    let request = PlacementSetRequest { member, draining: Some(false), ..Default::default() };
+    let undrain = async || at_voter.placement_set(request.clone()).await.is_ok();
+    eventually("the drain ends", PATIENCE, undrain).await;
+    eventually("the read replica is replaced", PATIENCE, async || has_reader(drained).await).await;
+    let mut at_reader = data_of(cluster, drained).await;
+    assert_eq!(shown(at_reader.get(get(Level::Linearizable, None)).await).0, "new");
 }
