@@ -70,7 +70,7 @@ const STEPS: [Step; 12] = [
     },
     Step {
         name: "storm",
-        what: "ten minutes of faults on real processes for strong, eventual and causal keyspaces, judged",
+        what: "ten minutes of faults on real processes for strong, sharded, eventual and causal keyspaces, judged",
         environment: &[("QUORATE_FAULTS_SECONDS", "600")],
         command: "cargo test -p quorate --test all storm",
     },

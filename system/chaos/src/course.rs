@@ -100,31 +100,41 @@ impl Course {
         Ok(Raged { raged, members: judged, present })
     }
 
-    /// Injects faults while `workers` use keyspaces without a leader and `operator` moves them. Returns whether the cluster
-    /// went on, and what the workers recorded.
+    /// As [`Course::rage_with`], for keyspaces without a leader. Also returns what the workers recorded.
+    pub async fn rage_at_replicas(
+        &mut self,
+        options: &Options,
+        subject: &Subject,
+        workers: JoinSet<()>,
+        operator: impl Future<Output = ()> + Send + 'static,
+        tell: &dyn Fn(News),
+    ) -> Result<(Judged, History, Vec<Sample>), String> {
+        let served = self.rage_with(options, subject, workers, operator, tell).await?;
+        tell(News::Progress("the replicas exchange what they missed".to_owned()));
+        let (history, samples) = self.journal.finish_all().map_err(|error| error.to_string())?;
+        Ok((served, history, samples))
+    }
+
+    /// Injects faults while `workers` use keyspaces and `operator` moves them. Returns whether the cluster went on.
     ///
     /// # Errors
-    /// None of the faults can strike this cluster, or the history cannot be written.
-    pub async fn rage_at_replicas(
+    /// None of the faults can strike this cluster.
+    pub async fn rage_with(
         &mut self,
         options: &Options,
         subject: &Subject,
         mut workers: JoinSet<()>,
         operator: impl Future<Output = ()> + Send + 'static,
         tell: &dyn Fn(News),
-    ) -> Result<(Judged, History, Vec<Sample>), String> {
+    ) -> Result<Judged, String> {
         let lives = Arc::new(Lives::new(subject.members().len()));
         let operator = JoinSet::from_iter([operator]);
         let Raged { raged, .. } = self.rage(options, subject, &lives, None, tell).await?;
         drop(operator);
         while workers.join_next().await.is_some() {}
-        tell(News::Progress("the replicas exchange what they missed".to_owned()));
         let mut complaints: Vec<String> = raged.err().into_iter().collect();
         complaints.extend(subject.ended());
-        let served =
-            Judged::of("served", complaints, format!("{} faults survived", self.struck.len()));
-        let (history, samples) = self.journal.finish_all().map_err(|error| error.to_string())?;
-        Ok((served, history, samples))
+        Ok(Judged::of("served", complaints, format!("{} faults survived", self.struck.len())))
     }
 
     /// Writes the page, and returns the results.
@@ -140,6 +150,10 @@ impl Course {
         let members = subject.members().iter().filter(|member| !member.spare).count();
         let (clients, out) = (options.clients, options.out.clone());
         let has_watches = options.kind == Kind::Strong;
+        let histories = match options.kind {
+            Kind::Sharded(_) => crate::sharded::histories(),
+            Kind::Strong | Kind::Eventual | Kind::Causal => vec!["history.jsonl".to_owned()],
+        };
         let report = Report {
             seed,
             members,
@@ -150,6 +164,7 @@ impl Course {
             samples,
             judged,
             out,
+            histories,
             has_watches,
         };
         let page = options.out.join("chaos.html");
@@ -202,7 +217,7 @@ fn disturbers<'a>(
     };
     if nemesis.faults.is_empty() && changer.changes.is_empty() {
         return Err("none of these faults can strike this cluster: one member alone has no links to cut, and \
-                    members are changed in a cluster of chaos's own, of three or five, with strong keyspaces: choose other --faults"
+                    members are changed in a cluster of chaos's own, of three or five, with the default keyspace: choose other --faults"
             .to_owned());
     }
     Ok((nemesis, changer))

@@ -28,6 +28,7 @@ mod journal;
 mod nemesis;
 mod page;
 mod report;
+mod sharded;
 mod storm;
 mod verdict;
 mod watcher;
@@ -77,6 +78,8 @@ pub enum Kind {
     Eventual,
     /// Two causal keyspaces and a strong one, in sessions that hop between the members.
     Causal,
+    /// A strong keyspace that begins with this number of shards, in transactions over several shards.
+    Sharded(u32),
 }
 
 /// The cluster to break.
@@ -121,6 +124,7 @@ pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
             Kind::Strong => storm::storm(options, &subject, tell).await,
             Kind::Eventual => eventual::storm(options, &subject, tell).await,
             Kind::Causal => causal::storm(options, &subject, tell).await,
+            Kind::Sharded(shards) => sharded::storm(options, shards, &subject, tell).await,
         }
     });
     let report = match report {
@@ -177,7 +181,7 @@ impl Subject {
     fn open(options: &Options) -> Result<Subject, String> {
         match &options.cluster {
             Cluster::Running(_) if options.kind != Kind::Strong => {
-                Err("eventual and causal keyspaces are tested in a new cluster".to_owned())
+                Err("eventual, causal and sharded keyspaces are tested in a new cluster".to_owned())
             }
             Cluster::Running(directory) => {
                 let (cluster, directory) = (control::running(directory)?, directory.clone());

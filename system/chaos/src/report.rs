@@ -29,7 +29,9 @@ pub struct Report {
     pub(crate) judged: Vec<Judged>,
     /// The directory of the written files.
     pub(crate) out: PathBuf,
-    /// Whether `watches.jsonl` is one of them.
+    /// The files of the histories that `quorate check` reads.
+    pub(crate) histories: Vec<String>,
+    /// Whether `watches.jsonl` was written too.
     pub(crate) has_watches: bool,
 }
 
@@ -87,7 +89,8 @@ impl Report {
             };
         }
         let out = self.out.display();
-        let _ = write!(text, "\n{}: {out}/chaos.html, {out}/history.jsonl", self.headline());
+        let _ = write!(text, "\n{}: {out}/chaos.html", self.headline());
+        text.extend(self.histories.iter().map(|file| format!(", {out}/{file}")));
         text +=
             &if self.has_watches { format!(", {out}/watches.jsonl\n") } else { "\n".to_owned() };
         text
@@ -125,6 +128,7 @@ impl Report {
             "judges": self.judged.iter().map(finding).collect::<Vec<_>>(),
             "page": self.out.join("chaos.html"),
             "history": self.out.join("history.jsonl"),
+            "histories": self.histories.iter().map(|file| self.out.join(file)).collect::<Vec<_>>(),
             "watches": self.has_watches.then(|| self.out.join("watches.jsonl")),
         })
         .to_string()

@@ -30,6 +30,9 @@ use crate::sim::progress::Line;
   # Sessions that hop between members, over two causal keyspaces and a strong one
   quorate chaos --kind causal --for 5m
 
+  # Transactions over a keyspace that begins with 8 shards, while that number changes
+  quorate chaos --shards 8 --for 5m
+
   # What does each kind of keyspace answer while the cluster is cut in two?
   quorate chaos --explain-cap
 
@@ -42,10 +45,11 @@ the leader once. Members come and go while the others go on: the cluster grows t
 dead member is replaced by two commands, again and again; with --keep-members it stays as it is, as does a
 cluster that runs already, or one of a single member.
 
---kind eventual and --kind causal change the weights of members instead, so that keys move in a cluster of five.
+--kind eventual, --kind causal and --shards change the weights of members instead, so that keys move in a cluster of five.
 
 It writes chaos.html (a picture), history.jsonl (quorate check --model etcd) and watches.jsonl
 (quorate check --model watch). The history of --kind causal is for quorate check --model claimed.
+--shards writes bank.jsonl, list-append.jsonl and rw-register.jsonl, for the models of those names.
 Ctrl-C ends the faults and checks what there was so far.
 
 Exit codes: 0 every promise was kept, 1 one was broken, 2 that could not be decided.")]
@@ -53,6 +57,9 @@ pub struct ChaosArguments {
     /// The kind of keyspaces that the clients use
     #[arg(long, value_enum, default_value_t = Kind::Strong, conflicts_with = "running")]
     kind: Kind,
+    /// Run transactions over a strong keyspace that begins with this number of shards
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(quorate_store::shard::MAX_SHARDS)), conflicts_with_all = ["kind", "running", "explain_cap"])]
+    shards: Option<u32>,
     /// Cut a cluster of three in two, and print what each kind of keyspace answers on each side
     #[arg(long, conflicts_with_all = ["kind", "lasting", "seed", "faults", "keep_members", "nodes", "clients", "rate", "running"])]
     explain_cap: bool,
@@ -116,7 +123,9 @@ impl ChaosArguments {
                 None => Cluster::New { nodes, data_dir, flags },
             },
             kind: match self.kind {
-                Kind::Strong => quorate_chaos::Kind::Strong,
+                Kind::Strong => {
+                    self.shards.map_or(quorate_chaos::Kind::Strong, quorate_chaos::Kind::Sharded)
+                }
                 Kind::Eventual => quorate_chaos::Kind::Eventual,
                 Kind::Causal => quorate_chaos::Kind::Causal,
             },

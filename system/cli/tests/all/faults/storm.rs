@@ -127,6 +127,26 @@ fn sessions_that_hop_get_the_level_that_each_answer_claims() {
 }
 
 #[test]
+fn transactions_over_shards_are_strictly_serializable_while_the_shards_change() {
+    let models = ["bank", "list-append", "rw-register"];
+    let judges = [&["served", "moved", "readable"][..], &models].concat();
+    let (directory, told) =
+        rage("shards-", 6, &["--shards=3", "--faults=kill,isolate,all"], &judges);
+    assert!(
+        !told.to_string().contains("\"0 changes"),
+        "the number of shards has not changed: {told}"
+    );
+    for model in models {
+        let check = Command::new(Kind::Quorate.program())
+            .args(["check", "--model", model])
+            .arg(directory.path().join(format!("{model}.jsonl")))
+            .output()
+            .expect("run quorate check");
+        assert_eq!(check.status.code(), Some(0), "{model}: {check:?}");
+    }
+}
+
+#[test]
 fn explain_cap_measures_each_kind_on_both_sides_of_a_cut() {
     let directory = tempfile::tempdir().expect("create a directory");
     let chaos = Command::new(Kind::Quorate.program())

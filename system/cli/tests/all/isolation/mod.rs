@@ -5,7 +5,10 @@ mod quorate;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::Kind;
+use quorate_client::Client;
+use quorate_client::native::{KeyspaceCreateRequest, KeyspaceSettings};
+
+use crate::support::{Cluster, Kind};
 
 const OK: &str = "ok";
 const ABORTED: &str = "aborted";
@@ -99,12 +102,20 @@ fn found(pairs: impl Iterator<Item = String>) -> String {
 }
 
 #[tokio::test]
-async fn quorate_shows_no_anomaly() {
+async fn quorate_shows_no_anomaly_with_or_without_shards() {
     if Kind::current() == Kind::Etcd {
         return;
     }
-    let client = quorate_client::Client::with_endpoints([crate::support::shared_endpoint().await]);
-    assert_eq!(anomalies(&mut quorate::Quorate::new(client.unwrap())).await, [""; 0]);
+    let cluster = Cluster::single(&[]).await;
+    let client = Client::with_endpoints([cluster.endpoint(0)]).unwrap();
+    let settings = Some(KeyspaceSettings { shards: quorate::SHARDS, ..Default::default() });
+    let request = KeyspaceCreateRequest { name: "sharded".into(), settings, ..Default::default() };
+    client.keyspace_create(request).await.expect("a keyspace");
+    for keyspace in ["default", "sharded"] {
+        println!("keyspace {keyspace}");
+        let mut database = quorate::Quorate::new(client.keyspace(keyspace).unwrap());
+        assert_eq!(anomalies(&mut database).await, [""; 0]);
+    }
 }
 
 #[tokio::test]

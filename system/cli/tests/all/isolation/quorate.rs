@@ -1,6 +1,6 @@
 //! Runs the steps on Quorate: with the client's `transaction`, or with etcd's `Txn` if the case searches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -8,10 +8,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_client::etcd::etcdserverpb::{Compare, RequestOp};
 use quorate_client::{Client, Data, compare, op, prefix_end};
+use quorate_store::ShardMap;
 use tokio::sync::{Mutex, mpsc};
 
 use super::{ABORTED, Case, Database, OK, Step, found};
 use crate::support::{IntoOp, prefix, range_at, text, txn};
+
+pub const SHARDS: u32 = 8;
 
 pub struct Quorate {
     client: Client,
@@ -38,7 +41,14 @@ impl Database for Quorate {
 
     async fn prepare(&mut self, case: &Case) {
         *self = Quorate::new(self.client.clone());
-        self.prefix = format!("isolation/{}/", case.name);
+        // The four keys of a case are in four shards.
+        let shard =
+            |prefix: &str, key| ShardMap::of(SHARDS).owner(format!("{prefix}{key}").as_bytes());
+        let spreads = |prefix: &String| {
+            BTreeSet::from(["a", "b", "c", "d"].map(|key| shard(prefix, key))).len() == 4
+        };
+        self.prefix =
+            (0..1_000).map(|n| format!("{}/{n}/", case.name)).find(spreads).expect("a prefix");
         self.searches = case.lines.iter().any(|line| matches!(line.step, Step::Find(_)));
         for (key, value) in [("a", "10"), ("b", "20")] {
             self.data().put(format!("{}{key}", self.prefix), value).await.expect("a put");
