@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use quorate_base::Dice;
 use quorate_check::history::{Event, History, NEMESIS, Value};
-use quorate_client::Client;
 use quorate_client::native::{
     KeyspaceAlterRequest, KeyspaceDescribeRequest, KeyspaceKind, KeyspaceSettings, Sharding,
 };
+use quorate_client::{Client, Error};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -60,9 +60,12 @@ pub async fn storm(
             if id % 2 == 0 { std::slice::from_ref(&urls[id / 2 % urls.len()]) } else { &urls };
         workers.spawn(worker(client_of(asked)?, course.dice.fork(id as u64)).work(pace));
     }
+    // The first change begins before the faults, so that even a short test has one.
+    let most = counts_around(shards).1;
+    retry("the shards cannot be changed", async || reshard(&client, &journal, most).await).await?;
     let weights = change_weights(members.to_vec(), course.dice.fork(u64::MAX));
     let counts =
-        change_shards(client.clone(), shards, journal.clone(), course.dice.fork(u64::MAX - 2));
+        keep_resharding(client.clone(), shards, journal.clone(), course.dice.fork(u64::MAX - 2));
     let operator = async {
         tokio::join!(weights, counts);
     };
@@ -88,20 +91,25 @@ pub fn histories() -> Vec<String> {
     Workload::ALL.iter().map(|workload| format!("{}.jsonl", workload.model())).collect()
 }
 
-/// Keeps changing the number of shards, between half and twice the first number.
-async fn change_shards(client: Client, first: u32, journal: Arc<Journal>, mut dice: Dice) {
-    let (least, most) = (u64::from(first).div_ceil(2), MAX_SHARDS.min(u64::from(first) * 2));
-    let mut shards = most;
+/// The numbers of shards during a test: between half and twice the first number.
+fn counts_around(first: u32) -> (u64, u64) {
+    (u64::from(first).div_ceil(2), MAX_SHARDS.min(u64::from(first) * 2))
+}
+
+/// Begins a change of the number of shards, and records it.
+async fn reshard(client: &Client, journal: &Journal, count: u64) -> Result<(), Error> {
+    let (name, shards) = (KEYSPACE.to_owned(), Some(count as u32));
+    client.keyspace_alter(KeyspaceAlterRequest { name, shards, ..Default::default() }).await?;
+    journal.note("shards", map([("count", Value::Int(count as i64))]));
+    Ok(())
+}
+
+async fn keep_resharding(client: Client, first: u32, journal: Arc<Journal>, mut dice: Dice) {
+    let (least, most) = counts_around(first);
     loop {
-        let (name, count) = (KEYSPACE.to_owned(), Some(shards as u32));
-        let request = KeyspaceAlterRequest { name, shards: count, ..Default::default() };
-        sleep(Duration::from_millis(dice.between(RESHARD_MS / 10, RESHARD_MS / 2))).await;
+        sleep(Duration::from_millis(dice.between(RESHARD_MS / 10, RESHARD_MS))).await;
         // A fault may prevent the change.
-        if client.keyspace_alter(request).await.is_ok() {
-            journal.note("shards", map([("count", Value::Int(shards as i64))]));
-            shards = dice.between(least, most);
-            sleep(Duration::from_millis(dice.below(RESHARD_MS / 2))).await;
-        }
+        let _ = reshard(&client, &journal, dice.between(least, most)).await;
     }
 }
 

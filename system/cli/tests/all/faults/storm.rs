@@ -56,8 +56,10 @@ pub fn rage(name: &str, seconds: u64, arguments: &[&str], judges: &[&str]) -> (T
         panic!("{:?}; everything is in {}: {told}", chaos.status, kept.display());
     }
     let told: Value = serde_json::from_str(&told).expect("one JSON object");
+    // A transaction over shards needs several rounds of consensus, and a leader in each of its shards.
+    let per_second = if judges.contains(&"bank") { 3 } else { 20 };
     assert!(
-        told["answered"].as_u64() > Some(500.min(20 * seconds)),
+        told["answered"].as_u64() > Some(500.min(per_second * seconds)),
         "hardly anything was done: {told}"
     );
     let verdicts = told["judges"].as_array().expect("a list").iter();
