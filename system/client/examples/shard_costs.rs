@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Each client asks one of the members, and a single client changes its member with each round. The rounds of all lines alternate. The table has the median
-//! rate of the rounds, and the latencies of all rounds together. A number before the endpoints is the length of a round in milliseconds.
+//! rate of the rounds, and the latencies of all rounds together. A failed operation counts for the latencies and not for the rate, and each round reports its failures.
+//! A number before the endpoints is the length of a round in milliseconds.
 
 use std::error::Error;
 use std::time::{Duration, Instant};
@@ -107,18 +108,33 @@ async fn measure(
     }
     let begun = Instant::now();
     let run = |(number, data): (usize, Data)| async move {
-        let (mut dice, mut times) = (Dice::new(number as u64), Vec::new());
-        while times.is_empty() || begun.elapsed() < length {
-            times.push(operate(&data, work, &mut dice).await?.as_secs_f64() * 1e3);
+        let (mut dice, mut results) = (Dice::new(number as u64), Vec::new());
+        while results.is_empty() || begun.elapsed() < length {
+            let started = Instant::now();
+            let result = operate(&data, work, &mut dice).await;
+            results.push(result.map_err(|error| (started.elapsed(), error)));
         }
-        Ok::<_, WriteError>(times)
+        results
     };
     let tasks: Vec<_> = connected.into_iter().enumerate().map(run).map(tokio::spawn).collect();
-    let mut times = Vec::new();
+    let (mut times, mut errors) = (Vec::new(), Vec::new());
     for task in tasks {
-        times.extend(task.await??);
+        for result in task.await? {
+            let took = result.unwrap_or_else(|(took, error)| {
+                errors.push(error);
+                took
+            });
+            times.push(took.as_secs_f64() * 1e3);
+        }
     }
-    Ok((times.len() as f64 / begun.elapsed().as_secs_f64(), times))
+    if let Some(first) = errors.first() {
+        eprintln!(
+            "{keyspace}: {} of {} operations have failed: {first}",
+            errors.len(),
+            times.len()
+        );
+    }
+    Ok(((times.len() - errors.len()) as f64 / begun.elapsed().as_secs_f64(), times))
 }
 
 /// Runs one operation, and returns its latency.
