@@ -3,6 +3,7 @@
 use super::{Reader, Source, client};
 use crate::access::caller::Known;
 use crate::errors;
+use crate::keyspace::forward::FORWARDED;
 use bytes::Bytes;
 use quorate_host::View;
 use quorate_store::shard::{Codec, Decision, Intent, TransactionId};
@@ -34,11 +35,10 @@ impl Unfinished {
                 view.intents().filter(|it| it.holder.home == home).collect();
             let transactions = intents.iter().map(|it| it.holder.id.encode().into()).collect();
             let question = pb::CutDecisionsRequest { cut, keyspace: home, transactions };
-            let question = Request::from_parts(
-                request.metadata().clone(),
-                request.extensions().clone(),
-                question,
-            );
+            let (metadata, extensions) = (request.metadata().clone(), request.extensions().clone());
+            let mut question = Request::from_parts(metadata, extensions, question);
+            // The scan may have been forwarded already, but this is a new call.
+            question.metadata_mut().remove(FORWARDED);
             for (intent, decision) in
                 intents.iter().zip(decisions(reader, question).await?.decisions)
             {
