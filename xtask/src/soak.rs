@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 12] = [
+const STEPS: [Step; 14] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -55,6 +55,18 @@ const STEPS: [Step; 12] = [
         what: "more than ten million operations of sessions in simulated causal keyspaces",
         environment: &[("QUORATE_SIM_SEED", "0..4000")],
         command: "cargo test --release -p quorate-protocols --test all causal_keyspaces",
+    },
+    Step {
+        name: "shards",
+        what: "more than ten million transactions in simulated sharded keyspaces",
+        environment: &[("QUORATE_SIM_SEED", "0..10000")],
+        command: "cargo test --release -p quorate-protocols --test all shards -- --nocapture",
+    },
+    Step {
+        name: "shard-states",
+        what: "all states of two transactions over two shards, with a lost reply, two inquiries or a second attempt",
+        environment: &[],
+        command: "cargo test --release -p quorate-model --test all shards -- --ignored --nocapture",
     },
     Step {
         name: "values",

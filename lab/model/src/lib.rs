@@ -72,6 +72,7 @@ pub mod invariants;
 mod member;
 pub mod paxos;
 pub mod protocol;
+pub mod shards;
 mod state;
 mod step;
 pub mod theorems;

@@ -23,6 +23,7 @@ pub mod quorum;
 pub mod registry;
 pub mod replica;
 pub mod serial;
+pub mod shards;
 pub mod snapshot;
 pub mod streams;
 pub mod swim;

@@ -12,6 +12,7 @@ use crate::pbft::{Member, PbftStory};
 use crate::quorum::QuorumLab;
 use crate::replica::ReplicaLab;
 use crate::serial::SerialLab;
+use crate::shards::ShardsLab;
 use crate::snapshot::{Purse, script::Script as Recording, simulation as recording};
 use crate::streams::StreamsLab;
 use crate::swim::SwimLab;
@@ -62,6 +63,7 @@ pub const ALL: &[Entry] = &[
     entry("serial", "eventual", 3, 710..715),
     entry("eventual", "eventual/moves", 6, 720..740),
     entry("causal-keyspace", "eventual/causal", 5, 940..960),
+    entry("shards", "shard", 5, 960..1000),
 ];
 
 /// What is done with a protocol's workload, whose type only this module knows.
@@ -127,6 +129,7 @@ impl Entry {
             "swim" => visitor.visit::<SwimLab>(),
             "pbft" => visitor.visit::<ByzantineNode<Member>>(),
             "discovery" => visitor.visit::<DiscoveryLab>(),
+            "shards" => visitor.visit::<ShardsLab>(),
             "streams" => visitor.visit::<StreamsLab>(),
             "quorum" => visitor.visit::<QuorumLab>(),
             "serial" => visitor.visit::<SerialLab>(),
@@ -136,9 +139,9 @@ impl Entry {
         }
     }
 
-    /// False for event streams, which send no messages that a story could show.
+    /// False for event streams, which send no messages that a story could show, and for shards, whose coordinators are futures.
     fn has_stories(&self) -> bool {
-        self.name != "streams"
+        !matches!(self.name, "streams" | "shards")
     }
 
     /// The golden stories, sorted by name.

@@ -11,6 +11,7 @@ mod network;
 mod redis;
 mod revisions;
 mod schedule;
+mod shards;
 mod store;
 
 use crate::Target;
@@ -25,6 +26,7 @@ pub const TARGETS: &[Target] = &[
     network::CLIENT_REQUEST,
     redis::REDIS_REQUESTS,
     eventual::EVENTUAL_MESSAGE,
+    shards::SHARD_CALLS,
     store::MEMBERSHIP,
     store::APPLY,
     store::SNAPSHOT_CHUNKS,

@@ -4,5 +4,6 @@ mod lock;
 #[cfg(quorate_mutants)]
 mod mutants;
 mod protocols;
+mod shards;
 mod small;
 mod theorems;

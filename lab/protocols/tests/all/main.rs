@@ -10,6 +10,7 @@ mod paxos;
 mod pbft;
 mod quorum;
 mod replica;
+mod shards;
 mod snapshot;
 mod stories;
 mod streams;

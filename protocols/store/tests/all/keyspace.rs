@@ -197,3 +197,52 @@ fn read_replicas_survive_a_restart_and_prevent_a_downgrade_until_they_are_gone()
     done(&mut store, Action::Keyspace(KeyspaceChange::Move { id: 1, members: vec![1, 3] }));
     done(&mut store, downgrade(8));
 }
+
+#[test]
+fn shards_are_created_in_their_order_and_retired_for_the_newest_number_only() {
+    use quorate_store::shard::ShardError;
+    let create = |name: &str, shards| {
+        let settings = KeyspaceSettings { replicas: 1, shards, ..KeyspaceSettings::default() };
+        let (name, kind) = (name.to_owned(), KeyspaceKind::Strong);
+        Action::Keyspace(KeyspaceChange::Create { name, kind, settings, members: vec![1] })
+    };
+    let alter = |id, shards| {
+        let settings = KeyspaceSettingsChange { shards: Some(shards), ..Default::default() };
+        Action::Keyspace(KeyspaceChange::Alter { id, settings })
+    };
+    let retire = |generation| Action::Keyspace(KeyspaceChange::Retire { id: 1, generation });
+    // The groups of the keyspace, which a restart must not change.
+    let groups = |store: &mut Store| {
+        let catalogue = store.publish().unwrap().view.keyspaces().clone();
+        let mut reopened = Applier::open(store.engine().clone(), Options::default()).unwrap();
+        assert!(reopened.publish().unwrap().view.keyspaces().all().eq(catalogue.all()));
+        catalogue.groups(1)
+    };
+    let refused = |store: &mut Store, action| apply(store, action).result.unwrap_err();
+    let store = &mut with_members();
+    assert_eq!(refused(store, create("o", 65)), ShardError::Count(65).into());
+    done(store, create("o", 3));
+    assert_eq!(refused(store, create("o#2", 3)), StoreError::KeyspaceName { name: "o#2".into() });
+    ["o#1", "o#2", "plain"].into_iter().for_each(|name| _ = done(store, create(name, 0)));
+    for name in ["o#0", "o#1", "o#01", "o#3", "plain#1", "absent#1"] {
+        refused(store, create(name, 3));
+    }
+    assert_eq!(refused(store, alter(1, 0)), ShardError::Count(0).into());
+    assert_eq!(refused(store, alter(4, 2)), ShardError::NotShardable.into());
+    assert_eq!(refused(store, downgrade(9)), ShardError::Used("o".into()).into());
+
+    done(store, alter(1, 2));
+    done(store, retire(0));
+    assert_eq!(groups(store), [1, 2, 3]);
+    done(store, retire(1));
+    assert_eq!(groups(store), [1, 2]);
+    done(store, alter(1, 3));
+    done(store, create("o#2", 3));
+    assert_eq!(groups(store), [1, 2, 5]);
+    done(store, Action::Keyspace(KeyspaceChange::Delete { id: 1 }));
+    assert!(groups(store).is_empty());
+    assert!(
+        [1, 2, 3, 5].iter().all(|id| store.publish().unwrap().view.keyspaces().is_deleted(*id))
+    );
+    done(store, downgrade(9));
+}

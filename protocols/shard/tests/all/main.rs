@@ -1,0 +1,6 @@
+//! The laws of shards without faults. The world `shards` in `lab/protocols` has the faults.
+
+mod balance;
+mod formats;
+mod map;
+mod transactions;

@@ -1,0 +1,204 @@
+//! Random transactions give the same answers over shards as in one store, also while keys move.
+
+use bytes::Bytes;
+use quorate_base::Dice;
+use quorate_shard::{
+    Call, Chore, Cluster, Error, Goal, Lost, Memory, Request, execute, page, reshard,
+};
+use quorate_store::shard::{Codec, FIRST_KEY, Reply};
+use quorate_store::{
+    Action, Answer, Applier, Command, Compare, CompareResult, CompareTarget, Delete, KeyRange,
+    KeyValue, MemEngine, OpId, Options, Put, Range, SortOrder, SortTarget, StoreError, Txn, TxnOp,
+    validate,
+};
+use std::cell::RefCell;
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
+
+const GROUPS: u64 = 8;
+
+fn fresh() -> Applier<MemEngine> {
+    Applier::open(MemEngine::new(), Options::default()).unwrap()
+}
+
+fn apply(store: &mut Applier<MemEngine>, action: Action) -> Result<Answer, StoreError> {
+    let command = Command::new(OpId::default(), action);
+    store.apply(store.applied().0 + 1, 1, Some(&command)).unwrap().unwrap().result
+}
+
+fn finish<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(output) => output,
+        Poll::Pending => panic!("no call of this cluster waits"),
+    }
+}
+
+/// Shards that answer at once. Every call and every reply goes through its bytes.
+struct Direct {
+    stores: RefCell<Vec<Applier<MemEngine>>>,
+    memory: RefCell<Memory>,
+}
+
+impl Direct {
+    fn answer(&self, (group, call): (u64, Call)) -> Result<Reply, Lost> {
+        let store = &mut self.stores.borrow_mut()[group as usize];
+        let reply = match Call::decode(call.encode().into()).unwrap() {
+            Call::Step(step) => match apply(store, Action::Shard(vec![step])) {
+                Ok(Answer::Shard(mut replies)) => replies.remove(0),
+                other => panic!("a step was answered with {other:?}"),
+            },
+            Call::Query(query) => store.publish().unwrap().view.query(&query).unwrap(),
+            other => panic!("a single client needs no {other:?}"),
+        };
+        Ok(Reply::decode(reply.encode().into()).unwrap())
+    }
+}
+
+impl Cluster for Direct {
+    fn groups(&self) -> Vec<u64> {
+        (0..GROUPS).collect()
+    }
+
+    fn memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T {
+        work(&mut self.memory.borrow_mut())
+    }
+
+    async fn call(&self, calls: Vec<(u64, Call)>) -> Vec<Result<Reply, Lost>> {
+        calls.into_iter().map(|call| self.answer(call)).collect()
+    }
+
+    fn later(&self, chore: Chore) {
+        finish(chore.run(self));
+    }
+
+    async fn pause(&self) {
+        panic!("a single client has nothing to wait for");
+    }
+
+    fn is_overdue(&self) -> bool {
+        false
+    }
+}
+
+fn pick<T: Clone>(dice: &mut Dice, choices: &[T]) -> T {
+    choices[dice.below(choices.len() as u64) as usize].clone()
+}
+
+fn key(dice: &mut Dice) -> Bytes {
+    format!("{}{}", pick(dice, &["a", "b", "c", "{t}", "{u}"]), dice.below(5)).into()
+}
+
+fn range(dice: &mut Dice) -> KeyRange {
+    match dice.below(10) {
+        0 => KeyRange::all(),
+        1 => KeyRange::prefix(pick(dice, &["a", "b", "{t}", "{u}"])),
+        2 | 3 => KeyRange { key: key(dice), end: key(dice) },
+        _ => KeyRange::single(key(dice)),
+    }
+}
+
+fn value(dice: &mut Dice) -> Bytes {
+    dice.below(4).to_string().into()
+}
+
+fn operation(dice: &mut Dice, depth: u32) -> TxnOp {
+    let [often, seldom, rare] = [2, 5, 12].map(|bound| dice.below(bound) == 0);
+    match dice.below(if depth < 2 { 11 } else { 10 }) {
+        0..4 => TxnOp::Range(Range {
+            range: range(dice),
+            limit: pick(dice, &[0, 0, 1, 3]),
+            order: pick(dice, &[SortOrder::None, SortOrder::Ascend, SortOrder::Descend]),
+            target: pick(dice, &[SortTarget::Key, SortTarget::Version, SortTarget::Value]),
+            keys_only: seldom,
+            count_only: rare,
+            ..Range::default()
+        }),
+        4..9 => {
+            let (key, value) = (key(dice), if rare { Bytes::new() } else { value(dice) });
+            TxnOp::Put(Put { key, value, prev_kv: often, ignore_value: rare, ..Put::default() })
+        }
+        9 => TxnOp::Delete(Delete { range: range(dice), prev_kv: often }),
+        _ => TxnOp::Txn(txn(dice, depth + 1)),
+    }
+}
+
+fn compare(dice: &mut Dice) -> Compare {
+    use CompareResult::{Equal, Greater, Less, NotEqual};
+    let target = match dice.below(4) {
+        0 => CompareTarget::Version(dice.below(3) as i64),
+        1 => CompareTarget::Create(0),
+        2 => CompareTarget::Mod(0),
+        _ => CompareTarget::Value(value(dice)),
+    };
+    Compare { range: range(dice), result: pick(dice, &[Equal, Greater, Less, NotEqual]), target }
+}
+
+pub fn txn(dice: &mut Dice, depth: u32) -> Txn {
+    let compares = (0..dice.below(3)).map(|_| compare(dice)).collect();
+    let mut branch = || (0..dice.below(4)).map(|_| operation(dice, depth)).collect();
+    Txn { compares, success: branch(), failure: branch() }
+}
+
+fn without_revisions(mut answer: Answer) -> Answer {
+    let clear = |pair: &mut KeyValue| (pair.create_revision, pair.mod_revision) = (0, 0);
+    match &mut answer {
+        Answer::Range(found) => found.kvs.iter_mut().for_each(clear),
+        Answer::Put { prev } => prev.iter_mut().for_each(clear),
+        Answer::Delete { prev, .. } => prev.iter_mut().for_each(clear),
+        Answer::Txn { answers, .. } => {
+            *answers = answers.drain(..).map(without_revisions).collect()
+        }
+        other => panic!("{other:?} is no answer in a transaction"),
+    }
+    answer
+}
+
+fn scan(cluster: &Direct, limit: u64) -> Vec<(Bytes, Bytes)> {
+    let (mut range, mut all) = (KeyRange::all(), Vec::new());
+    loop {
+        let (pairs, rest) = finish(page(cluster, &range, limit, false)).unwrap();
+        assert!(pairs.len() as u64 <= limit);
+        all.extend(pairs.into_iter().map(|pair| (pair.key, pair.value)));
+        let Some(rest) = rest else { return all };
+        range.key = rest;
+    }
+}
+
+#[test]
+fn shards_answer_as_one_store_does_while_their_number_changes() {
+    let mut compared = 0;
+    for seed in 0..20 {
+        let (dice, mut whole) = (&mut Dice::new(seed), fresh());
+        let stores = RefCell::new((0..GROUPS).map(|_| fresh()).collect());
+        let cluster = Direct { stores, memory: RefCell::new(Memory::new(1)) };
+        let mut goal = Goal { shards: 3, generation: 0, groups: cluster.groups(), page_keys: 2 };
+        for round in 0..200 {
+            if round % 40 == 39 {
+                (goal.shards, goal.generation) =
+                    (dice.between(1, GROUPS) as u32, goal.generation + 1);
+                let view = whole.publish().unwrap().view;
+                let all =
+                    view.range(&Range { range: KeyRange::all(), ..Range::default() }).unwrap();
+                let all: Vec<_> = all.kvs.into_iter().map(|pair| (pair.key, pair.value)).collect();
+                assert_eq!(scan(&cluster, dice.between(1, 9)), all, "seed {seed}");
+            }
+            if round % 8 == 0 {
+                finish(reshard(&cluster, &goal, &FIRST_KEY)).unwrap();
+            }
+            let request = Request { txn: txn(dice, 0), ..Request::default() };
+            if validate::check_txn(&request.txn, 128).is_err() {
+                continue;
+            }
+            let found = match finish(execute(&cluster, &request)) {
+                Ok(outcome) => Ok(without_revisions(outcome.answer)),
+                Err(Error::Refused(error)) => Err(error),
+                Err(Error::Unsupported(why)) if why.contains("after it has written") => continue,
+                Err(other) => panic!("seed {seed}: {other:?}"),
+            };
+            let expected = apply(&mut whole, Action::Txn(request.txn.clone()));
+            assert_eq!(found, expected.map(without_revisions), "seed {seed}: {request:?}");
+            compared += 1;
+        }
+    }
+    assert!(compared > 2_000, "only {compared} transactions were compared");
+}
