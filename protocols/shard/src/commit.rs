@@ -15,8 +15,8 @@ pub const PATIENCE_MS: u64 = 400;
 /// The longest patience.
 const MAX_PATIENCE_MS: u64 = 16 * PATIENCE_MS;
 
-/// A request queues for its locks after it has met this many conflicts.
-const CONFLICTS_BEFORE_QUEUEING: u32 = 2;
+/// A request queues for its locks after it has met this many conflicts. A queue is fair, but it passes one transaction for several rounds of consensus.
+const CONFLICTS_BEFORE_QUEUEING: u32 = 6;
 
 /// What a request has learned from its attempts.
 #[derive(Debug)]

@@ -6,10 +6,12 @@ use crate::plan::{self, Plan};
 use crate::{Call, Cluster, Error, Lost};
 use bytes::Bytes;
 use quorate_base::mutant;
-use quorate_store::shard::{Lock, Part, Peek, Prepare, Query, Reply, ShardSet, Step, between};
+use quorate_store::shard::{
+    Lock, Part, Peek, Prepare, Query, Reply, ShardError, ShardSet, Step, between,
+};
 use quorate_store::{
-    Answer, Fence, KeyRange, KeyValue, OperationId, OperationRecord, Range, ShardMap, Txn, TxnOp,
-    validate,
+    Answer, Fence, KeyRange, KeyValue, OperationId, OperationRecord, Range, ShardMap, StoreError,
+    Txn, TxnOp, validate,
 };
 use std::sync::Arc;
 
@@ -34,6 +36,8 @@ pub struct Outcome {
     pub answer: Answer,
     /// The revision of the shard after the transaction; 0 for a transaction over several shards.
     pub revision: i64,
+    /// The key whose version has made the transaction fail, if a shard has named one.
+    pub outdated: Option<Bytes>,
 }
 
 /// The shards of a request by this member's map and catalogue.
@@ -67,13 +71,44 @@ impl Route {
 pub async fn execute(cluster: &impl Cluster, request: &Request) -> Result<Outcome, Error> {
     let locks = Lock::of_txn(&request.txn);
     plan::check(&request.txn, &locks)?;
-    let mut attempts = Attempts::new();
+    let (mut attempts, mut outdated) = (Attempts::new(), None);
     loop {
-        match attempt(cluster, request, &locks, &attempts).await {
+        let result = match &outdated {
+            None => attempt(cluster, request, &locks, &attempts).await,
+            Some(key) => fail(cluster, request, &locks[0].range.key, key).await,
+        };
+        match result {
             Ok(outcome) => return Ok(outcome),
+            Err(Setback::Refused(_, StoreError::Shard(ShardError::Outdated(key)))) => {
+                outdated = Some(key)
+            }
             Err(setback) => attempts.recover(cluster, setback).await?,
         }
     }
+}
+
+/// Ends a transaction whose key `outdated` has another version, unless an earlier attempt has made that version. No later attempt can succeed, so the home
+/// needs no record of this one.
+async fn fail(
+    cluster: &impl Cluster,
+    request: &Request,
+    first: &Bytes,
+    outdated: &Bytes,
+) -> Result<Outcome, Setback> {
+    if let Some(operation) =
+        request.operation.filter(|_| !mutant!(SHARD_981_OWN_WRITE_LOOKS_LIKE_A_CONFLICT))
+    {
+        let home = Route::of(cluster, &[Lock::shared(KeyRange::single(first.clone()))])?.home;
+        match call_one(cluster, home, Call::Step(Step::Recall { key: first.clone(), operation }))
+            .await
+        {
+            Ok(Reply::Repeated(first)) => return repeated(&first, &request.txn),
+            Ok(Reply::Done) => {}
+            other => return Err(Setback::of(home, other)),
+        }
+    }
+    let answer = Answer::Txn { succeeded: false, answers: Vec::new() };
+    Ok(Outcome { answer, revision: 0, outdated: Some(outdated.clone()) })
 }
 
 async fn attempt(
@@ -101,7 +136,7 @@ async fn attempt(
         true => read_twice(cluster, &plan, &route).await?,
         false => return with_locks(cluster, request, &plan, &route, attempts).await,
     };
-    Ok(Outcome { answer, revision: 0 })
+    Ok(Outcome { answer, revision: 0, outdated: None })
 }
 
 /// Runs a transaction in one shard, without locks.
@@ -119,7 +154,7 @@ async fn alone(
         false => Call::Step(Step::Apply { txn, fences, operation }),
     };
     match call_one(cluster, group, call).await {
-        Ok(Reply::Applied(answer, revision)) => Ok(Outcome { answer, revision }),
+        Ok(Reply::Applied(answer, revision)) => Ok(Outcome { answer, revision, outdated: None }),
         Ok(Reply::Repeated(first)) => repeated(&first, &request.txn),
         Err(Lost::Unknown(why)) if !reads_only => Err(Setback::Final(Error::Unknown(why))),
         other => Err(Setback::of(group, other)),
@@ -128,7 +163,7 @@ async fn alone(
 
 fn repeated(first: &OperationRecord, txn: &Txn) -> Result<Outcome, Setback> {
     let answer = first.answer(txn).map_err(|error| Setback::Final(Error::Refused(error)))?;
-    Ok(Outcome { answer, revision: first.revision })
+    Ok(Outcome { answer, revision: first.revision, outdated: None })
 }
 
 /// Reads all shards, and then checks that no key has changed. Between the two rounds, all keys had these values at once.
@@ -171,7 +206,7 @@ async fn with_locks(
     let changed = chosen.iter().flatten().any(|is_chosen| *is_chosen);
     let record = request.operation.map(|id| OperationRecord::new(id, &answer, 0, changed));
     match prepared.commit(cluster, chosen, record).await {
-        Ok(Committed::Now(revision)) => Ok(Outcome { answer, revision }),
+        Ok(Committed::Now(revision)) => Ok(Outcome { answer, revision, outdated: None }),
         Ok(Committed::Earlier(first)) => repeated(&first, &request.txn),
         Err(Setback::Final(Error::Unknown(why))) if record.is_none() && !changed => {
             Err(Setback::Lost(Lost::Unknown(why)))

@@ -20,8 +20,9 @@
 //! - Whoever has waited too long for a lock asks the home, which aborts the transaction unless it has committed. The leader of each shard does the same for old
 //!   locks that nobody meets ([`Sweeper`]).
 //! - A read of several shards takes no locks. It reads, and then checks that nothing has changed.
-//! - A transaction that meets a lock releases its own locks and waits. After two such attempts it *queues*: it visits the shards in their order and keeps its
+//! - A transaction that meets a lock releases its own locks and waits. After six such attempts it *queues*: it visits the shards in their order and keeps its
 //!   place in each. The order rules out deadlocks.
+//! - A transaction that requires an old version of a key, and has no branch for failure, fails without locks.
 //! - Every shard checks that it owns the keys of a request, so a coordinator can use an old map. A move ([`reshard`]) is a transaction of all shards that changes
 //!   some keys and the map together.
 //!

@@ -156,7 +156,11 @@ impl<'a> Plan<'a> {
     pub fn new(txn: &'a Txn, map: &ShardMap, shards: ShardSet) -> Plan<'a> {
         let parts = shards.iter().map(|_| Part { shards, ..Part::default() }).collect();
         let mut planner = Planner { map, shards, parts };
-        Plan { root: planner.node(txn), parts: planner.parts }
+        let (root, mut parts) = (planner.node(txn), planner.parts);
+        // The compares of the root come first in each part.
+        let required = root.compares.iter().filter(|_| txn.failure.is_empty());
+        required.flat_map(|(_, slots)| slots).for_each(|(part, _)| parts[*part].required += 1);
+        Plan { root, parts }
     }
 
     /// The answer of the transaction, and for each write of each part whether its branch is taken. Each part has one vote.

@@ -272,7 +272,11 @@ pub fn cost_step(step: &Step) -> u64 {
         Step::Stage { transfer, .. } => {
             transfer.arriving.iter().map(|pair| (pair.key.len() + pair.value.len()) as u64).sum()
         }
-        Step::Decide { .. } | Step::Inquire { .. } | Step::Finish { .. } | Step::Forget { .. } => 0,
+        Step::Recall { .. }
+        | Step::Decide { .. }
+        | Step::Inquire { .. }
+        | Step::Finish { .. }
+        | Step::Forget { .. } => 0,
     }
 }
 

@@ -2,8 +2,8 @@
 
 use super::state::{DECISION, FLOOR, INTENT, key_of, written};
 use super::{
-    Codec, Decision, Holder, Intent, Lock, Prepare, Reply, Serial, Shard, ShardError, Share, Step,
-    TransactionId, Transfer, Vote, tag,
+    Codec, Decision, Holder, Intent, Lock, Prepare, Reply, Serial, Shard, ShardError, ShardSet,
+    Share, Step, TransactionId, Transfer, Vote, tag,
 };
 use crate::applier::Applier;
 use crate::engine::{Engine, EngineError};
@@ -92,7 +92,23 @@ impl<E: Engine> Applier<E> {
             Step::Inquire { id } => self.inquire(*id)?,
             Step::Finish { id, share } => self.finish(*id, share.as_ref()).map(|()| Reply::Done)?,
             Step::Forget { id } => self.set_decision(*id, None).map(|()| Reply::Done)?,
+            Step::Recall { key, operation } => self.recall(key, operation)?,
         })
+    }
+
+    fn recall(&mut self, key: &Bytes, operation: &OperationId) -> Result<Reply, ReadError> {
+        if let Some(first) = self.first_attempt(operation)? {
+            return Ok(Reply::Repeated(first));
+        }
+        // If a move holds the key, another shard may have the record already.
+        let mut moves = self.shard.intents.iter().filter(|intent| intent.transfer.is_some());
+        if let Some(intent) = moves.find(|it| it.locks.iter().any(|lock| lock.range.contains(key)))
+        {
+            return Err(ShardError::Locked(intent.holder).into());
+        }
+        let locks = [Lock::shared(KeyRange::single(key.clone()))];
+        self.shard.check_owner(&locks, ShardSet::default())?;
+        Ok(Reply::Done)
     }
 
     fn apply_alone(
@@ -126,6 +142,7 @@ impl<E: Engine> Applier<E> {
         if known.is_none() && *is_home && holder.id.number <= self.shard.floor {
             return Err(ShardError::TooLate(self.shard.floor).into());
         }
+        self.reader(self.meta.revision).check_required(&self.shard, part)?;
         let mut locks = part.locks();
         // The holder of a lock must not change between the check of its token and the commit.
         let guarded = part.writes.iter().filter_map(written);

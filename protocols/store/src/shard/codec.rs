@@ -228,7 +228,7 @@ codec!(struct ShardSet { 0 });
 codec!(struct ShardMap { epoch, generation, next, moved, segments });
 codec!(struct TransactionId { number, origin });
 codec!(struct Holder { id, home, patience_ms, serial });
-codec!(struct Part { shards, compares, reads, writes });
+codec!(struct Part { shards, compares, required, reads, writes });
 codec!(struct Prepare { holder, is_home, queues, part, fences, moves });
 codec!(enum Found { 0 Nothing, 1 Holds, 2 Fails });
 codec!(struct Vote { serial, revision, compares, reads, refusals, departure });
@@ -242,6 +242,7 @@ codec!(struct Barrier { before, last, count });
 codec!(enum Step {
     0 Apply { txn, fences, operation }, 1 Prepare(it), 2 Stage { id, serial, transfer },
     3 Decide { id, shares, operation }, 4 Inquire { id }, 5 Finish { id, share }, 6 Forget { id },
+    7 Recall { key, operation },
 });
 codec!(enum Query {
     0 Read { txn, before }, 1 Collect(part), 2 Validate { part, revision },
@@ -256,5 +257,5 @@ codec!(enum Reply {
 });
 codec!(enum ShardError {
     0 Locked(it), 1 WrongShard(it), 2 TooLate(it), 3 TooLarge(it), 4 NeedsTag, 5 Limit(it),
-    6 Count(it), 7 NotShardable, 8 Used(it),
+    6 Count(it), 7 NotShardable, 8 Used(it), 9 Outdated(key),
 });

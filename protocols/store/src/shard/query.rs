@@ -4,12 +4,16 @@ use super::apply::replied;
 use super::state::{Barrier, barrier_key, decoded};
 use super::transfer::pinned;
 use super::{
-    Decision, Intent, Lock, Part, Reply, Serial, ShardError, ShardMap, TransactionId, Vote, between,
+    Decision, Intent, Lock, Part, Reply, Serial, Shard, ShardError, ShardMap, TransactionId, Vote,
+    between,
 };
 use crate::engine::{EngineError, EngineRead};
 use crate::layout::{Kind, Stamp};
 use crate::reader::{ReadError, Reader, UpTo, bounds, key_value};
-use crate::{Event, KeyRange, KeyValue, StoreError, Txn, View, history, validate};
+use crate::{
+    CompareResult, CompareTarget, Event, KeyRange, KeyValue, StoreError, Txn, View, history,
+    validate,
+};
 use bytes::Bytes;
 use quorate_base::mutant;
 use std::sync::Arc;
@@ -82,6 +86,24 @@ pub struct Status {
 }
 
 impl<R: EngineRead> Reader<'_, R> {
+    /// Refuses a part that requires an old version of a key. A key never gets a version twice, so no lock can change this result.
+    ///
+    /// Under contention most transactions are outdated. If they took locks, they would hold up those that can commit.
+    pub(super) fn check_required(&self, shard: &Shard, part: &Part) -> Result<(), ReadError> {
+        for compare in part.compares.iter().take(part.required as usize) {
+            let is_past = matches!(compare.target, CompareTarget::Mod(at) if (1..=self.revision).contains(&at));
+            if is_past
+                && compare.result == CompareResult::Equal
+                && compare.range.is_single()
+                && shard.check_owner(&[Lock::shared(compare.range.clone())], part.shards).is_ok()
+                && !self.holds(compare)?
+            {
+                return Err(ShardError::Outdated(compare.range.key.clone()).into());
+            }
+        }
+        Ok(())
+    }
+
     /// Evaluates the compares and the reads of a part.
     pub(super) fn vote(&self, part: &Part) -> Result<Vote, ReadError> {
         let compares = part.compares.iter().map(|compare| self.find(compare));
@@ -149,6 +171,7 @@ impl<V: EngineRead> View<V> {
     }
 
     fn check_part(&self, part: &Part) -> Result<Vec<Lock>, ReadError> {
+        self.reader().check_required(self.shard(), part)?;
         let locks = part.locks();
         self.shard().check_locks(&locks, None, false)?;
         self.shard().check_owner(&locks, part.shards)?;

@@ -41,6 +41,8 @@ pub struct Part {
     pub shards: ShardSet,
     /// The compares.
     pub compares: Vec<Compare>,
+    /// The transaction does nothing unless this many first compares hold. A shard refuses it without locks if one of them can never hold again.
+    pub required: u32,
     /// The reads. They see the state before the transaction.
     pub reads: Vec<Range>,
     /// The puts and deletes, in their order. The decision chooses some of them.
@@ -151,6 +153,8 @@ pub enum Step {
     Finish { id: TransactionId, share: Option<Share> },
     /// Deletes a decision that nobody needs any more.
     Forget { id: TransactionId },
+    /// Asks the owner of a key whether a transaction with this operation id was applied. The key is the first one of that transaction.
+    Recall { key: Bytes, operation: OperationId },
 }
 
 /// The reply to a [`Step`] or to a [`Query`](super::Query).
@@ -191,6 +195,8 @@ pub enum ShardError {
     WrongShard(Arc<ShardMap>),
     /// The home shard takes only transactions whose numbers are above this one.
     TooLate(u64),
+    /// This key does not have the version that a transaction requires, and will never have it again.
+    Outdated(Bytes),
     /// The reads exceed this many bytes in one shard.
     TooLarge(u64),
     /// A lease or a guard was used with keys that have no common tag.
@@ -218,6 +224,7 @@ impl fmt::Display for ShardError {
             ShardError::WrongShard(_) => f.write_str(
                 "this shard does not own all keys of the request: name the whole keyspace, or begin the keys with a tag such as {jobs} and name the keyspace KEYSPACE{jobs}",
             ),
+            ShardError::Outdated(key) => write!(f, "{key:?} has another version"),
             ShardError::TooLarge(limit) => {
                 write!(f, "the request reads more than {limit} bytes in one shard: set a limit, or scan the keys in pages")
             }

@@ -33,7 +33,9 @@ impl Whole {
     ) -> Result<(Answer, Option<pb::ResponseHeader>), Status> {
         let txn = |message| Ok(Txn { success: vec![convert(message)?], ..Txn::default() });
         match self.run(request, txn).await? {
-            Outcome { answer: Answer::Txn { mut answers, .. }, revision } if answers.len() == 1 => {
+            Outcome { answer: Answer::Txn { mut answers, .. }, revision, .. }
+                if answers.len() == 1 =>
+            {
                 Ok((answers.remove(0), self.service.header(revision)))
             }
             other => Err(mismatch(&other)),
@@ -106,7 +108,7 @@ impl Kv for Whole {
             Ok(txn)
         };
         match self.run(request, checked).await? {
-            Outcome { answer: Answer::Txn { succeeded, answers }, revision } => {
+            Outcome { answer: Answer::Txn { succeeded, answers }, revision, .. } => {
                 let header = self.service.header(revision);
                 Ok(Response::new(convert::txn_response(succeeded, answers, revision, header)))
             }

@@ -111,6 +111,7 @@ pub fn refused(error: &ShardError) -> Status {
         ShardError::Locked(_) | ShardError::TooLate(_) => {
             return not_applied(Status::unavailable(format!("quorate: {error}")));
         }
+        ShardError::Outdated(_) => Code::Aborted,
         ShardError::Limit(text) => return Status::resource_exhausted(text),
         ShardError::WrongShard(_) | ShardError::Used(_) | ShardError::TooLarge(_) => {
             Code::FailedPrecondition

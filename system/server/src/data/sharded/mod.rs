@@ -10,7 +10,10 @@ use crate::errors;
 use crate::shards::Whole;
 use prost::Message;
 use quorate_shard::Outcome;
-use quorate_store::{Action, Caller, Delete, KeyRange, OperationId, TxnOp};
+use quorate_store::shard::Lock;
+use quorate_store::{
+    Action, Answer, Caller, Compare, CompareTarget, Delete, KeyRange, OperationId, TxnOp,
+};
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::data_server::Data;
 use quorate_wire::native::v1::{operation, operation_result};
@@ -43,15 +46,29 @@ impl Call {
         id: Option<pb::OperationId>,
         bytes: usize,
     ) -> Result<Vec<pb::OperationResult>, Status> {
-        let txn = DataService(self.whole.service.clone()).transaction(conditions, operations)?;
+        let mut txn =
+            DataService(self.whole.service.clone()).transaction(conditions, operations)?;
         self.whole.check(&self.known, &txn, bytes)?;
+        let is_version = |compare: &Compare| matches!(compare.target, CompareTarget::Mod(_));
+        // The reads of the other branch only explain a failure, and would make an outdated transaction take locks.
+        let is_unexplained = txn.compares.iter().any(is_version)
+            && Lock::of_txn(&txn).windows(2).any(|pair| pair[0].range != pair[1].range);
+        if is_unexplained {
+            txn.failure.clear();
+        }
         let (operation, action) = match once::with_id(Action::Txn(txn), id)? {
             Action::Once(once) => (Some(OperationId::new(&self.caller, &once)), once.action),
             action => (None, action),
         };
         let Action::Txn(txn) = action else { return Err(errors::mismatch(&action)) };
         let request = quorate_shard::Request { txn, fences: self.caller.fences.clone(), operation };
-        let Outcome { answer, revision } = self.whole.execute(request).await?;
+        let Outcome { answer, revision, outdated } = self.whole.execute(request).await?;
+        if is_unexplained && matches!(answer, Answer::Txn { succeeded: false, .. }) {
+            return Err(match outdated {
+                Some(key) => errors::condition_failed(&key, "has another version"),
+                None => Status::aborted("quorate: a condition does not hold: read the keys again"),
+            });
+        }
         let version = if revision > 0 { revision.to_string() } else { String::new() };
         let answers = convert::succeeded(conditions, answer)?;
         answers.into_iter().map(|answer| convert::result(answer, &version)).collect()
