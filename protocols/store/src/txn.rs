@@ -121,6 +121,7 @@ impl From<crate::layout::Malformed> for crate::EngineError {
     }
 }
 
+const KEYSPACES: &str = "this cluster has or had keyspaces, which the older version cannot read";
 const KEYSPACE_RIGHTS: &str =
     "roles have permissions in keyspaces, which the older version cannot read: revoke them first";
 const READ_REPLICAS: &str =
@@ -185,9 +186,7 @@ impl std::fmt::Display for StoreError {
                 f,
                 "member {id:x} has a zone or a weight, or is draining, which the older version cannot read: reset it first"
             ),
-            StoreError::KeyspacesUsed => {
-                write!(f, "this cluster has or had keyspaces, which the older version cannot read")
-            }
+            StoreError::KeyspacesUsed => f.write_str(KEYSPACES),
             StoreError::KeyspaceRightsUsed => f.write_str(KEYSPACE_RIGHTS),
             StoreError::Ids(error) => error.fmt(f),
             StoreError::Shard(error) => error.fmt(f),

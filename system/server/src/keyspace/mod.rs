@@ -158,19 +158,12 @@ impl Keyspaces {
                 return Err(needs_one_shard(whole));
             }
             self.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
-            return Ok(Target::Sharded(
-                Whole { service: service.clone(), id: keyspace.id },
-                self.max_message_bytes,
-            ));
+            let whole = Whole { service: service.clone(), id: keyspace.id };
+            return Ok(Target::Sharded(whole, self.max_message_bytes));
         }
         if !shard.is_empty() {
-            keyspace = named_shard(
-                service,
-                catalogue.keyspaces(),
-                keyspace,
-                &name.as_bytes()[whole.len()..],
-            )
-            .await?;
+            let shard = &name.as_bytes()[whole.len()..];
+            keyspace = named_shard(service, catalogue.keyspaces(), keyspace, shard).await?;
         }
         if keyspace.kind.is_leaderless() {
             if !is_data {

@@ -122,16 +122,15 @@ impl Model {
                 };
                 Ok(Answer::Alarm { alarms: known.then_some(alarm).into_iter().collect() })
             }
-            Action::Once(_) | Action::Member(_) => unreachable!("these have tests of their own"),
-            Action::Auth(_)
+            Action::Once(_)
+            | Action::Member(_)
+            | Action::Auth(_)
             | Action::Downgrade(_)
             | Action::Ids(_)
             | Action::HistoryId(_)
             | Action::Shard(_)
             | Action::Keyspace(_)
-            | Action::AuditCheckpoint { .. } => {
-                panic!("users and roles have a model of their own: auth.rs")
-            }
+            | Action::AuditCheckpoint { .. } => unreachable!("these have tests of their own"),
         }
     }
 
