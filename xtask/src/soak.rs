@@ -64,7 +64,7 @@ const STEPS: [Step; 14] = [
     },
     Step {
         name: "shard-states",
-        what: "all states of two transactions over two shards, with a lost reply, two inquiries or a second attempt",
+        what: "all states of two transactions over two shards, with a lost reply or two inquiries",
         environment: &[],
         command: "cargo test --release -p quorate-model --test all shards -- --ignored --nocapture",
     },

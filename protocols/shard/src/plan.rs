@@ -121,7 +121,9 @@ impl Planner<'_> {
             list.push(item.clone());
             (part, list.len() - 1)
         };
-        self.map.owners(range).iter().map(add).collect()
+        // The map may be old, and a shard checks only that the transaction has all owners of a range. So each part gets every range.
+        let shards = if range.is_single() { self.map.owners(range) } else { self.shards };
+        shards.iter().map(add).collect()
     }
 
     fn node<'a>(&mut self, txn: &'a Txn) -> Node<'a> {
