@@ -63,30 +63,30 @@ quorate_base::mutants! {
         "A write whose condition did not hold is applied when it is repeated after the key has changed.";
     ONCE_915_REPEAT_READS_AGAIN = 915, "operation ids", "a repeat gets the first answer",
         "A repeated transaction answers with the newest values of the keys that it reads.";
-    SHARD_961_READ_LOCKS_RELEASED_EARLY = 961, "shards", "strictly-serializable",
+    SHARD_961_READ_LOCKS_RELEASED_EARLY = 961, "shards", "locks-hold, strictly-serializable",
         "A shard releases the locks on what a transaction has read as soon as it has voted.";
-    SHARD_962_ABORT_AFTER_COMMIT = 962, "shards", "strictly-serializable",
+    SHARD_962_ABORT_AFTER_COMMIT = 962, "shards", "money-is-conserved, applied-once",
         "An inquiry aborts a transaction whose commit the client was told.";
-    SHARD_964_OUTCOME_FORGOTTEN = 964, "shards", "strictly-serializable",
+    SHARD_964_OUTCOME_FORGOTTEN = 964, "shards", "applied-once",
         "A transaction over several shards leaves no record of its operation id, so its repeat is applied again.";
-    SHARD_965_ABORT_NOT_RECORDED = 965, "shards", "strictly-serializable",
+    SHARD_965_ABORT_NOT_RECORDED = 965, "shards", "applied-once, money-is-conserved",
         "A home shard answers abort for a transaction that it does not know yet, and commits it later.";
     SHARD_966_READ_IGNORES_LOCKS = 966, "shards", "strictly-serializable",
         "A read in one shard misses a committed transaction that the shard has not finished.";
-    SHARD_969_INTENTS_LOST_AT_RESTART = 969, "shards", "strictly-serializable",
+    SHARD_969_INTENTS_LOST_AT_RESTART = 969, "shards", "replicas-agree",
         "A shard that restarts forgets its prepared transactions.";
-    SHARD_971_LATE_PREPARE_APPLIED = 971, "shards", "strictly-serializable",
+    SHARD_971_LATE_PREPARE_APPLIED = 971, "shards", "applied-once",
         "A late copy of a prepare applies the writes of a committed transaction again.";
-    SHARD_972_OWNER_NOT_CHECKED = 972, "shards", "strictly-serializable",
+    SHARD_972_OWNER_NOT_CHECKED = 972, "shards", "strictly-serializable, keys-have-one-owner",
         "A shard serves keys that have moved to another one.";
-    SHARD_973_OPERATION_IDS_STAY = 973, "shards", "strictly-serializable",
+    SHARD_973_OPERATION_IDS_STAY = 973, "shards", "applied-once",
         "Keys move without the operation ids of their writes, so a repeat is applied again.";
-    SHARD_974_VERSIONS_REPEAT = 974, "shards", "strictly-serializable",
+    SHARD_974_VERSIONS_REPEAT = 974, "shards", "versions-grow",
         "A key that has moved can get a version that it had before.";
-    SHARD_977_WRITE_IGNORES_LOCKS = 977, "shards", "strictly-serializable",
+    SHARD_977_WRITE_IGNORES_LOCKS = 977, "shards", "strictly-serializable, money-is-conserved",
         "A write in one shard changes a key that a transaction has locked.";
-    SHARD_978_STALE_MOVE = 978, "shards", "strictly-serializable",
+    SHARD_978_STALE_MOVE = 978, "shards", "keys-have-one-owner",
         "A move that was planned with an old map is applied.";
-    SHARD_979_EXPIRY_IGNORES_LOCKS = 979, "shards", "strictly-serializable",
+    SHARD_979_EXPIRY_IGNORES_LOCKS = 979, "shards", "locks-hold",
         "The end of a lease deletes a key that a transaction has locked.";
 }
