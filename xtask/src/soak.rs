@@ -59,7 +59,7 @@ const STEPS: [Step; 14] = [
     Step {
         name: "shards",
         what: "more than ten million transactions in simulated sharded keyspaces",
-        environment: &[("QUORATE_SIM_SEED", "0..40000")],
+        environment: &[("QUORATE_SIM_SEED", "0..45000")],
         command: "cargo test --release -p quorate-protocols --test all shards -- --nocapture",
     },
     Step {

@@ -17,6 +17,6 @@ quorate_base::mutants! {
         "A watch follows a move before it has all earlier changes of the other shards.";
     SHARD_980_RETIRES_WITH_DECISIONS = 980, "shards", "deleted-shards-are-empty",
         "An empty shard is deleted while it has a decision that another shard needs.";
-    SHARD_981_OWN_WRITE_LOOKS_LIKE_A_CONFLICT = 981, "shards", "strictly-serializable",
+    SHARD_981_OWN_WRITE_LOOKS_LIKE_A_CONFLICT = 981, "shards", "strictly-serializable, applied-once",
         "A repeated transaction fails because of the version that its first attempt has made.";
 }
