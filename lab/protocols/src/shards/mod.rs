@@ -68,6 +68,7 @@ impl fmt::Debug for Message {
             Call::Step(Step::Inquire { .. }) => "Inquire",
             Call::Step(Step::Finish { .. }) => "Finish",
             Call::Step(Step::Forget { .. }) => "Forget",
+            Call::Step(Step::Recall { .. }) => "Recall",
             Call::Query(_) | Call::Poll(_) => "Query",
             Call::Await(..) => "Await",
             Call::Lead(_) => "Lead",
