@@ -65,7 +65,7 @@ quorate_base::mutants! {
         "A repeated transaction answers with the newest values of the keys that it reads.";
     SHARD_961_READ_LOCKS_RELEASED_EARLY = 961, "shards", "locks-hold, strictly-serializable",
         "A shard releases the locks on what a transaction has read as soon as it has voted.";
-    SHARD_962_ABORT_AFTER_COMMIT = 962, "shards", "money-is-conserved, applied-once",
+    SHARD_962_ABORT_AFTER_COMMIT = 962, "shards", "money-is-conserved, applied-once, strictly-serializable",
         "An inquiry aborts a transaction whose commit the client was told.";
     SHARD_964_OUTCOME_FORGOTTEN = 964, "shards", "applied-once",
         "A transaction over several shards leaves no record of its operation id, so its repeat is applied again.";
@@ -79,7 +79,7 @@ quorate_base::mutants! {
         "A late copy of a prepare applies the writes of a committed transaction again.";
     SHARD_972_OWNER_NOT_CHECKED = 972, "shards", "strictly-serializable, keys-have-one-owner",
         "A shard serves keys that have moved to another one.";
-    SHARD_973_OPERATION_IDS_STAY = 973, "shards", "applied-once",
+    SHARD_973_OPERATION_IDS_STAY = 973, "shards", "applied-once, strictly-serializable",
         "Keys move without the operation ids of their writes, so a repeat is applied again.";
     SHARD_974_VERSIONS_REPEAT = 974, "shards", "versions-grow",
         "A key that has moved can get a version that it had before.";
