@@ -91,18 +91,14 @@ fn measure(machines: &[u64], shards: &mut [Led], dice: &mut Dice) -> f64 {
     shards.iter().map(|shard| shard.load as f64).sum()
 }
 
-/// The rate of one cluster after its leaders have moved. With `in_turns`, the replicas are dealt to the machines in turns, for comparison.
-fn rate(count: u64, shards: u64, seed: u64, in_turns: bool) -> f64 {
+/// The rate of one cluster after its leaders have moved.
+fn rate(count: u64, shards: u64, seed: u64) -> f64 {
     let dice = &mut Dice::new(seed);
     let machines: Vec<u64> = (0..count).map(|_| dice.next_u64()).collect();
     let placement =
         Placement::new(machines.iter().map(|id| (*id, MemberPlace::default())).collect());
     let shard = |group| {
-        let name = if group == 0 { "orders".to_owned() } else { format!("orders#{group}") };
-        let candidates = match in_turns {
-            true => (0..3).map(|at| machines[((3 * group + at) % count) as usize]).collect(),
-            false => placement.owners(&name, 3),
-        };
+        let candidates = placement.owners(&format!("orders#{group}"), 3);
         Led { group, leader: candidates[0], candidates, load: 0 }
     };
     let mut shards: Vec<Led> = (0..shards).map(shard).collect();
@@ -116,18 +112,15 @@ fn rate(count: u64, shards: u64, seed: u64, in_turns: bool) -> f64 {
 }
 
 fn main() {
-    println!("placement  shards  machines  puts/s  of linear");
-    for (name, in_turns) in [("shipped", false), ("in turns", true)] {
-        for shards in [12, 64] {
-            let mean = |count| {
-                (0..CLUSTERS).map(|seed| rate(count, shards, seed, in_turns)).sum::<f64>()
-                    / CLUSTERS as f64
-            };
-            let rates = [3, 6, 9, 12].map(|count| (count, mean(count)));
-            for (count, rate) in rates {
-                let share = rate / (rates[0].1 / 3.0 * count as f64);
-                println!("{name:9}  {shards:6}  {count:8}  {rate:6.0}  {share:9.2}");
-            }
+    println!("shards  machines  puts/s  of linear");
+    for shards in [12, 64] {
+        let mean = |count| {
+            (0..CLUSTERS).map(|seed| rate(count, shards, seed)).sum::<f64>() / CLUSTERS as f64
+        };
+        let rates = [3, 6, 9, 12].map(|count| (count, mean(count)));
+        for (count, rate) in rates {
+            let share = rate / (rates[0].1 / 3.0 * count as f64);
+            println!("{shards:6}  {count:8}  {rate:6.0}  {share:9.2}");
         }
     }
 }

@@ -16,12 +16,15 @@
 //! These rules concern the voters. The read replicas of a keyspace are the further owners that it would have with more replicas. They never take a member that is
 //! needed as a voter, and no move waits for them.
 //!
+//! The shards of a keyspace are too few for the ring to even them out. So each shard passes over the members that have their share of the earlier shards.
+//!
 //! A leaderless keyspace uses all members: the ring names the owners of each partition ([`Placement::next_layout`]).
 
 use quorate_base::NodeId;
 use quorate_ring::{Assignment, Layout, Member, PARTITIONS, Position, Ring};
 use quorate_store::{
     FormerMember, Keyspace, KeyspaceChange, KeyspaceKind, Keyspaces, MemberPlace, Stage,
+    split_shard_name,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,8 +62,35 @@ impl Placement {
 
     /// The owners of a keyspace, in the order of the ring. There are fewer than `replicas` only if fewer members take keyspaces.
     pub fn owners(&self, name: &str, replicas: usize) -> Vec<u64> {
-        let owners = self.ring.owners(Position::of(name.as_bytes()), replicas);
-        owners.into_iter().map(|node| node.0).collect()
+        let (whole, shard) = split_shard_name(name).unwrap_or((name, 0));
+        let first = self.ring.owners(Position::of(whole.as_bytes()), replicas);
+        let (mut owners, mut kept) =
+            (Vec::from_iter(first.iter().map(|node| node.0)), BTreeMap::new());
+        for index in 1..=shard {
+            owners.iter().for_each(|id| *kept.entry(*id).or_default() += 1);
+            owners = self.shard_owners(&format!("{whole}#{index}"), owners.len(), &kept);
+        }
+        owners
+    }
+
+    /// The owners of a further shard. `kept` counts the earlier shards of each member. Within a zone, members that have their share of them are passed over.
+    fn shard_owners(&self, name: &str, replicas: usize, kept: &BTreeMap<u64, u64>) -> Vec<u64> {
+        let ring = self.ring.preference_list(Position::of(name.as_bytes()));
+        let (mut rest, mut owners) = (Vec::from_iter(ring.map(|node| node.0)), Vec::new());
+        let weight = |id: &u64| u64::from(self.members[id].weight);
+        let (weights, copies) =
+            (rest.iter().map(weight).sum::<u64>(), kept.values().sum::<u64>() + replicas as u64);
+        while owners.len() < replicas {
+            let rank = |id: &&u64| {
+                let in_zone =
+                    owners.iter().filter(|other| self.members[other].zone == self.members[id].zone);
+                (in_zone.count(), kept.get(id).unwrap_or(&0) * weights >= copies * weight(id))
+            };
+            let Some(next) = rest.iter().min_by_key(rank).copied() else { break };
+            rest.retain(|id| *id != next);
+            owners.push(next);
+        }
+        owners
     }
 
     /// The first members of a new keyspace: its owners, or the next members on the ring for those that are down. Members that are down are chosen only if

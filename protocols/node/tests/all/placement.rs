@@ -424,3 +424,20 @@ fn quorums_overlap_until_surplus_replicas_are_gone() {
         cluster.run();
     }
 }
+
+#[test]
+fn the_shards_of_a_keyspace_are_spread_evenly_and_over_all_zones() {
+    let place =
+        |id: u64| (id, MemberPlace { zone: format!("z{}", id % 3), ..MemberPlace::default() });
+    let placement = Placement::new((1..=12).map(place).collect());
+    for name in ["orders", "stock", "accounts"] {
+        let mut kept = BTreeMap::<u64, u32>::new();
+        for shard in 0..24 {
+            let owners = placement.owners(&format!("{name}#{shard}"), 3);
+            assert_eq!(BTreeSet::from_iter(owners.iter().map(|id| id % 3)).len(), 3);
+            owners.into_iter().for_each(|id| *kept.entry(id).or_default() += 1);
+        }
+        assert_eq!(Vec::from_iter(kept.into_values()), [6; 12]);
+        assert_eq!(placement.owners(&format!("{name}#0"), 3), placement.owners(name, 3));
+    }
+}

@@ -130,13 +130,11 @@ impl Forecast {
     ) -> Forecast {
         let (name, replicas) =
             (keyspace.name.clone(), keyspace.settings.unwrap_or_default().replicas.max(1) as usize);
-        // The first shard has the place of its keyspace's name.
-        let placed = name.strip_suffix("#0").unwrap_or(&name);
         let next = match KeyspaceKind::from(keyspace.kind()).is_leaderless() {
             true => placement.assignment(&name, replicas),
             false => {
                 let (voters, up) =
-                    (placement.owners(placed, replicas), names.keys().copied().collect());
+                    (placement.owners(&name, replicas), names.keys().copied().collect());
                 let settings = keyspace.settings.unwrap_or_default().into();
                 let new = Keyspace { name: name.clone(), settings, ..Keyspace::default() };
                 let read_replicas = placement.read_replicas(&new, &voters, &up);
