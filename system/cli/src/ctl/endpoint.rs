@@ -123,7 +123,12 @@ async fn find_problem(client: &Client) -> Option<(String, Duration)> {
     }
     let took = started.elapsed();
     let request = AlarmRequest { action: AlarmAction::Get as i32, ..AlarmRequest::default() };
-    let Ok(answer) = client.alarm(request).await else {
+    let mut answer = client.alarm(request).await;
+    if answer.as_ref().is_err_and(|error| error.code() == Some(tonic::Code::FailedPrecondition)) {
+        // Each shard has alarms of its own, and the whole keyspace has none.
+        answer = client.keyspace(DEFAULT_KEYSPACE).expect("a valid name").alarm(request).await;
+    }
+    let Ok(answer) = answer else {
         return Some(("Unable to fetch the alarm list".to_owned(), took));
     };
     if answer.alarms.is_empty() {

@@ -29,6 +29,12 @@ pub async fn run(
         }
         ("guard", [prefix], Some(lock)) => {
             let (prefix, lock) = (prefix.clone().into_vec(), lock.into_vec());
+            if prefix.starts_with(&[&lock[..], b"/"].concat()) {
+                let lock = text(&lock);
+                eprintln!(
+                    "Warning: the keys under {lock}/ are the queue of the lock, so they are not guarded and they block the lock: choose another name for it"
+                );
+            }
             let sentence = format!(
                 "writes under {} now need the token of lock {}",
                 text(&prefix),

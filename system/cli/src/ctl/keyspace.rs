@@ -259,6 +259,13 @@ async fn alter(
         return print_one(output, answer, "changed");
     }
     let keyspace = shards::await_move(client, &request.name).await?;
+    let now = keyspace.settings.unwrap_or_default().shards;
+    if request.shards != Some(now) {
+        return Err(Failure::new(
+            ERROR,
+            format!("somebody else has changed the keyspace to {now} shards meanwhile"),
+        ));
+    }
     let sharding = keyspace.sharding.clone().unwrap_or_default();
     let pinned = shards::pinned(&sharding).map_or_else(String::new, |text| format!("; {text}"));
     answer.keyspace = Some(keyspace);

@@ -78,11 +78,12 @@ pub async fn await_move(client: &Client, name: &str) -> Result<KeyspaceInfo, Fai
     let mut progress = Progress::new();
     loop {
         let request = KeyspaceDescribeRequest { name: name.to_owned() };
-        let answer = client.keyspace_describe(request).await.inspect_err(|_| {
+        let answer = client.keyspace_describe(request).await;
+        if answer.as_ref().is_err_and(|error| error.code() != Some(tonic::Code::NotFound)) {
             eprintln!(
                 "The cluster continues the move by itself: see quorate keyspace describe {name}"
             );
-        });
+        }
         let keyspace = answer?.keyspace.unwrap_or_default();
         match keyspace.sharding.as_ref().filter(|sharding| sharding.moving) {
             Some(sharding) => progress.say(&moving(&keyspace, sharding)),

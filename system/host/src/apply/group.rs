@@ -240,8 +240,14 @@ impl GroupApplier {
         // Tokens before the barrier opens: a client that waits for the index in its token must find the token.
         self.services.tokens.note(published.tokens);
         let (revision, swept) = (view.revision(), view.swept());
-        let watched =
-            |view: &View| (view.auth().enabled(), view.auth().revision(), view.compacted());
+        let watched = |view: &View| {
+            (
+                view.auth().enabled(),
+                view.auth().revision(),
+                view.compacted(),
+                view.shard().map.epoch,
+            )
+        };
         let wakes_watchers = watched(&self.group.view.load()) != watched(&view);
         let has_catalogue_changed =
             !Arc::ptr_eq(self.group.view.load().keyspaces(), view.keyspaces());

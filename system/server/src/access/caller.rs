@@ -172,17 +172,19 @@ impl Service {
     /// # Errors
     /// Why not, in etcd's words.
     pub fn may_read(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
-        self.may_follow(known, view, span)?;
+        audit::note_span(span, Right::Read);
+        self.may_touch(known, view, span, Right::Read)?;
         readable_in_shard(view, span)
     }
 
-    /// Whether the caller may learn of the changes of keys. The locks of a shard do not matter for that.
+    /// Whether the caller may learn of the changes of keys. A shard must own them, but its locks do not matter.
     ///
     /// # Errors
     /// Why not, in etcd's words.
     pub fn may_follow(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
         audit::note_span(span, Right::Read);
-        self.may_touch(known, view, span, Right::Read)
+        self.may_touch(known, view, span, Right::Read)?;
+        crate::shards::check_owner(view, span)
     }
 
     /// Whether the caller sees these keys in a list. Keys that it may not read are left out.

@@ -21,10 +21,11 @@ use crate::access::caller::Known;
 use crate::errors;
 use crate::service::Service;
 use crate::transact::not_applied;
+use quorate_host::View;
 use quorate_shard::{Error, Memory, Outcome, Request};
-use quorate_store::shard::{Lock, ShardError};
-use quorate_store::touch::{self, Touch};
-use quorate_store::{Txn, validate};
+use quorate_store::shard::{Lock, ShardError, ShardSet};
+use quorate_store::touch::{self, Span, Touch};
+use quorate_store::{KeyRange, Txn, validate};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tonic::{Code, Status};
@@ -127,6 +128,20 @@ pub fn refused(error: &ShardError) -> Status {
 pub fn needs_one_shard(name: &str) -> Status {
     Status::failed_precondition(format!(
         "quorate: keyspace {name:?} has shards, and this call needs one of them: name the keyspace \"{name}{{jobs}}\" for the shard of the keys that begin with \
-         {{jobs}}, or \"{name}#0\" for the first shard"
+         {{jobs}}, or \"{name}#0\" for the first shard. Semaphores, barriers, latches and mirrors need a keyspace without shards"
     ))
+}
+
+/// Refuses a key or a tag that belongs to another shard than that of this view.
+pub fn check_owner(view: &View, span: Span<'_>) -> Result<(), Status> {
+    let shard = view.shard();
+    if !shard.has_map() {
+        return Ok(());
+    }
+    let range = KeyRange { key: span.key.to_vec().into(), end: span.end.to_vec().into() };
+    let has_one_owner = range.is_single() || range.tag().is_some();
+    if has_one_owner && shard.map.owners(&range) != ShardSet::of(shard.index) {
+        return Err(refused(&ShardError::WrongShard(shard.map.clone())));
+    }
+    Ok(())
 }

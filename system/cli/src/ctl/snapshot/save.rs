@@ -156,7 +156,10 @@ fn open_base(since: &Path, path: &Path) -> Result<Base, Failure> {
         true
     });
     let base = base.map_err(|why| Failure::new(ERROR, why))?;
-    if path.canonicalize().is_ok_and(|path| base.files.contains(&path)) {
+    let mut unfinished = path.as_os_str().to_owned();
+    unfinished.push(".part");
+    let is_needed = |path: &&Path| path.canonicalize().is_ok_and(|path| base.files.contains(&path));
+    if let Some(path) = [path, Path::new(&unfinished)].into_iter().find(is_needed) {
         let path = path.display();
         return Err(Failure::arguments(format!(
             "the increment would replace {path}, which it needs: choose another name"

@@ -163,11 +163,23 @@ async fn keys_move_between_shards_while_clients_use_them() {
     assert_eq!((text(&pair.value), pair.version), ("second".to_owned(), 2), "applied once");
     assert_eq!(scanned_in_pages(&cluster).await, (0..1_099).map(key).collect::<Vec<_>>());
 
+    let one = DataScanRequest { limit: 1, ..Default::default() };
+    let mut pages = native.scan(one).await.unwrap().into_inner();
+    assert_eq!(pages.message().await.unwrap().unwrap().items.len(), 1);
+    assert_eq!(pages.message().await.unwrap(), None, "the stream ends");
+
+    let request = watch_prefix(&tag, 0);
+    let mut in_shard =
+        client_of(&cluster).keyspace(&format!("o{tag}")).unwrap().watch(request).await.unwrap();
     assert_eq!(shard.read(&holder).await.unwrap().lease, lease, "the lock has stayed");
     shard.revoke(lease).await.unwrap();
     run(&cluster, &format!("lock unguard {data} --keyspace o")).await.ok();
     eventually("the tag moves", PATIENCE, async || sharding(&cluster).await.pinned_tags.is_empty())
         .await;
+    let cancelled = async {
+        while in_shard.next().await.is_ok_and(|answer| answer.is_some_and(|it| !it.canceled)) {}
+    };
+    tokio::time::timeout(PATIENCE, cancelled).await.expect("the watch of the former shard ends");
     run(&cluster, "keyspace alter o --shards 2").await.ok();
     eventually("the empty shards go", PATIENCE, async || {
         sharding(&cluster).await.shards.len() == 2

@@ -68,10 +68,13 @@ fn spawn<T: Send + 'static, F: Future<Output = Result<(), Status>> + Send + 'sta
     let (sender, receiver) = mpsc::channel(1);
     let work = send(sender.clone());
     tokio::spawn(async move {
-        tokio::select! {
-            Err(status) = work => drop(sender.send(Err(outcome::of_read(&status))).await),
-            () = sender.closed() => {}
-            else => {}
+        let ended = tokio::select! {
+            ended = work => ended,
+            () = sender.closed() => return,
+        };
+        if let Err(status) = ended {
+            // The client may have gone meanwhile.
+            let _ = sender.send(Err(outcome::of_read(&status))).await;
         }
     });
     Box::pin(ReceiverStream::new(receiver))

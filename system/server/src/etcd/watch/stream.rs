@@ -32,6 +32,8 @@ pub struct Watchers {
     known: Known,
     /// Who opened it, for the watchers that are there.
     standing: StreamAuthorization,
+    /// The epoch of the shard's map when the watchers were last checked.
+    epoch: u64,
     /// `None` once the client has said its last word; it may still listen, as in etcd.
     requests: Option<Streaming<pb::WatchRequest>>,
     progress: IntervalStream,
@@ -79,6 +81,7 @@ impl Watchers {
             dirty: false,
             asked_progress: false,
             refusal: None,
+            epoch: 0,
             service,
         }
     }
@@ -228,10 +231,12 @@ impl Watchers {
     }
 
     /// Ends the watchers whose keys the caller may not read any more: users and roles have changed,
-    /// or authentication was turned on.
+    /// authentication was turned on, or the keys have left this shard.
     fn judge_again(&mut self, view: &View) -> Result<(), Status> {
         let users = self.service.confirmed_users(view)?;
-        if !self.standing.is_outdated(&users) || !users.enabled() {
+        let epoch = view.shard().map.epoch;
+        let has_moved = std::mem::replace(&mut self.epoch, epoch) != epoch;
+        if (!self.standing.is_outdated(&users) || !users.enabled()) && !has_moved {
             return Ok(());
         }
         let refused = self.watchers.iter().filter_map(|watcher| {
