@@ -179,7 +179,11 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
             print!("{}", help_of(command, &arguments));
             ExitCode::SUCCESS
         }
-        Err(error) => report_usage(&error),
+        // For an invariant, the exit code 1 means that it does not hold.
+        Err(error) if arguments.windows(2).any(|words| words == ["invariant", "check"]) => {
+            report_usage(&error, failure::BAD_ARGUMENTS)
+        }
+        Err(error) => report_usage(&error, ERROR),
     }
 }
 
@@ -354,8 +358,8 @@ fn help_of(mut command: clap::Command, words: &[OsString]) -> String {
     led_to(&command, words).clone().render_help().to_string()
 }
 
-/// Prints help to standard output as a success. Other errors have etcdctl's exit code 1 instead of clap's 2.
-fn report_usage(error: &clap::Error) -> ExitCode {
+/// Prints help to standard output as a success. Other errors have the given exit code instead of clap's 2.
+fn report_usage(error: &clap::Error, code: u8) -> ExitCode {
     match error.kind() {
         ErrorKind::DisplayHelp
         | ErrorKind::DisplayVersion
@@ -366,7 +370,7 @@ fn report_usage(error: &clap::Error) -> ExitCode {
         _ => {
             let text = error.render().to_string();
             eprint!("Error: {}", text.strip_prefix("error: ").unwrap_or(&text));
-            ExitCode::from(ERROR)
+            ExitCode::from(code)
         }
     }
 }

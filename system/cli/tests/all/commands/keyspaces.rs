@@ -97,7 +97,7 @@ kept by   n1
             "lease grant 60 --keyspace carts",
             "keyspace \"carts\" is eventual: quorate.v1.Data and the Redis API reach it",
         ),
-        ("keyspace delete carts", "may have keys: force the deletion"),
+        ("keyspace delete carts", "may have keys: delete it with force"),
     ] {
         let (code, _, error) = member.run(&line.split(' ').collect::<Vec<_>>(), "");
         assert!(code != 0 && error.contains(reason), "{line}: {error}");

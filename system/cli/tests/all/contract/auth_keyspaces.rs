@@ -17,6 +17,7 @@ fn is_of_the_cluster(rpc: Rpc) -> bool {
         "/etcdserverpb.Auth/",
         "/etcdserverpb.Cluster/",
         "/quorate.v1.Backup/",
+        "/quorate.v1.Cut/",
         "/quorate.v1.Discovery/",
         "/quorate.v1.Gossip/",
         "/quorate.v1.Ids/",

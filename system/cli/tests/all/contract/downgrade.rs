@@ -39,7 +39,7 @@ async fn c67_a_downgrade_is_refused_in_etcds_words() {
     if Kind::current() == Kind::Quorate {
         // Refused targets: the build that runs, builds that do not know downgrades, and versions of etcd.
         let running = format!("0.1.0+{}", quorate_host::LEVEL);
-        for version in [running.as_str(), "0.1.0+2", "0.1.0+9", "0.1.0", "3.6.0", "3.6"] {
+        for version in [running.as_str(), "0.1.0+2", "0.1.0+99", "0.1.0", "3.6.0", "3.6"] {
             refused(ask(&client, Enable, version).await, Code::InvalidArgument, target);
         }
         ask(&client, Validate, "0.1.0+3").await.expect("it can read this state");
