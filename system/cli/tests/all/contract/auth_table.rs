@@ -7,6 +7,7 @@ use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
 use quorate_client::etcd::v3electionpb::*;
 use quorate_client::etcd::v3lockpb::lock_client::LockClient;
 use quorate_client::etcd::v3lockpb::{LockRequest, UnlockRequest};
+use quorate_client::native::CutDecisionsRequest;
 use quorate_client::native::backup_client::BackupClient;
 use quorate_client::native::data_client::DataClient;
 use quorate_client::native::gossip_client::GossipClient;
@@ -348,7 +349,10 @@ async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
             first(backup.save(BackupSaveRequest { keyspace: 99, cut: 0 }).await).await
         }
         Rpc::CutDecisions => {
-            cut.decisions(quorate_client::native::CutDecisionsRequest::default()).await.map(drop)
+            // Any permission in the keyspace is enough for this call, and nobody has one in this keyspace.
+            cut.decisions(CutDecisionsRequest { keyspace: 999, ..Default::default() })
+                .await
+                .map(drop)
         }
         Rpc::CutBegin => first(cut.begin(quorate_client::native::CutBeginRequest {}).await).await,
         Rpc::CutScan => {
