@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 /// The compiled `.proto` files, relative to the proto directory. Their imports are included.
-const ROOTS: [&str; 22] = [
+const ROOTS: [&str; 23] = [
     "mvccpb/kv.proto",
     "authpb/auth.proto",
     "etcdserverpb/kv.proto",
@@ -35,6 +35,7 @@ const ROOTS: [&str; 22] = [
     "quorate/v1/ids.proto",
     "quorate/v1/backup.proto",
     "quorate/v1/cut.proto",
+    "quorate/v1/monitor.proto",
     "quorate/v1/redis.proto",
     "quorate/v1/streams.proto",
     "quorate/v1/config.proto",

@@ -122,6 +122,9 @@ fn introduction(cluster: &ClusterFile, path: &Path, took: Duration, missing: usi
     }
     let consul = cluster.members.iter().find_map(|member| member.consul.as_ref());
     let curl = consul.map_or_else(String::new, |url| format!("  curl {url}/v1/catalog/services\n"));
+    if let Some(member) = cluster.members.iter().find(|member| member.pid.is_some()) {
+        text.push_str(&format!("\nOpen in a browser:\n\n  {}/dashboard\n", member.client_url));
+    }
     text.push_str(&format!(
         "\nTry from a second shell:\n\n  {program} status{data_dir}\n  {program} put greeting hello{own_endpoints}\n  \
          etcdctl --endpoints {endpoints} get greeting\n{curl}\nCtrl-C stops it.\n"

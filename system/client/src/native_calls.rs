@@ -51,6 +51,8 @@ calls! {
     Read PlacementList as placement_list: PlacementListRequest -> PlacementListResponse;
     /// Lists what one member believes about the others; see [`Client::only`].
     Read GossipSuspicion as gossip_suspicion: GossipSuspicionRequest -> GossipSuspicionResponse;
+    /// Estimates how often ranges of keys were used during the last hour.
+    Read MonitorHeatMap as monitor_heat_map: HeatMapRequest -> HeatMapResponse;
 }
 
 impl Client {
@@ -79,6 +81,20 @@ impl Client {
         let limit = self.options().max_answer_bytes;
         self.call(Kind::Read, request, |channel, request| async move {
             CutClient::new(channel).max_decoding_message_size(limit).scan(request).await
+        })
+        .await
+    }
+
+    /// Streams a report about all members each second.
+    ///
+    /// # Errors
+    /// Any [`Error`]. An older member answers Unimplemented.
+    pub async fn monitor_watch(
+        &self,
+        request: pb::MonitorWatchRequest,
+    ) -> Result<Streaming<pb::MonitorReport>, Error> {
+        self.call(Kind::Read, request, |channel, request| async move {
+            pb::monitor_client::MonitorClient::new(channel).watch(request).await
         })
         .await
     }

@@ -240,6 +240,11 @@ impl Host {
         self.member.known.level(self.others())
     }
 
+    /// The level of one member's build, or this build's level if that is lower.
+    pub fn level_of_member(&self, member: NodeId) -> u32 {
+        self.member.known.level(std::iter::once(member).filter(|id| *id != self.member.id))
+    }
+
     /// The highest level of the members' builds.
     pub fn highest_build(&self) -> u32 {
         self.member.known.highest_level(self.others())

@@ -7,6 +7,7 @@
 //! quorate-data/n1/data/        the first member's data directory
 //! quorate-data/n1/node.log     the first member's log, over all of its runs
 //! quorate-data/n1/disk         the first member's disk fault, for experiments
+//! quorate-data/n1/paused       exists while the first member is paused
 //! ```
 //!
 //! `cluster.json` is written before the first member starts. A directory with members but without that file was
@@ -75,6 +76,22 @@ pub struct MemberEntry {
     /// Whether this entry is reserved for a member that joins later.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub spare: bool,
+}
+
+impl MemberEntry {
+    /// True while `quorate node pause` holds the member.
+    pub fn is_paused(&self) -> bool {
+        self.log_file.with_file_name("paused").exists()
+    }
+
+    pub(crate) fn note_paused(&self, is_paused: bool) -> std::io::Result<()> {
+        let path = self.log_file.with_file_name("paused");
+        match (self.is_paused(), is_paused) {
+            (false, true) => std::fs::write(path, ""),
+            (true, false) => std::fs::remove_file(path),
+            (false, false) | (true, true) => Ok(()),
+        }
+    }
 }
 
 /// The error for a directory that this user may not use.

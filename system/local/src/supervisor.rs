@@ -50,6 +50,7 @@ impl Supervisor {
             set_disk(&told, WELL)?;
             // Not flags, because an older program that runs a member would reject unknown flags.
             let process = process.with_variable("QUORATE_CHAOS_DISK", told);
+            let process = process.with_variable("QUORATE_LOCAL_CLUSTER", directory.path.clone());
             let own_pid = std::process::id().to_string();
             processes.push(process.with_variable("QUORATE_PARENT_PID", own_pid));
         }
@@ -346,6 +347,7 @@ impl Supervisor {
     fn note_pids(&mut self) -> std::io::Result<()> {
         for (member, process) in self.cluster.members.iter_mut().zip(&self.processes) {
             member.pid = process.pid();
+            member.note_paused(process.state() == State::Paused)?;
         }
         self.describe()
     }

@@ -1,6 +1,6 @@
 //! The options of a member that have defaults.
 
-use crate::{ConsulOptions, DiscoveryOptions};
+use crate::{ConsulOptions, DiscoveryOptions, LocalCluster};
 use quorate_store::MemberPlaceChange;
 use std::time::Duration;
 
@@ -22,6 +22,10 @@ pub struct Extensions {
     pub discovery: DiscoveryOptions,
     /// The options of Consul's HTTP API.
     pub consul: ConsulOptions,
+    /// Whether the member serves the web page `/dashboard`.
+    pub dashboard: bool,
+    /// The local cluster whose members `quorate.v1.Faults` may break.
+    pub local_cluster: Option<LocalCluster>,
 }
 
 impl Default for Extensions {
@@ -34,6 +38,8 @@ impl Default for Extensions {
             redis_databases: Vec::new(),
             discovery: DiscoveryOptions::default(),
             consul: ConsulOptions::default(),
+            dashboard: true,
+            local_cluster: None,
         }
     }
 }

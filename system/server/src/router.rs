@@ -1,11 +1,13 @@
 //! Routes each gRPC call to the services of its keyspace, after it has identified the caller.
 
 use crate::access::caller;
-use crate::keyspace::forward::{CUT, cut_in};
+use crate::keyspace::forward::{CUT, FORWARDED, cut_in};
 use crate::keyspace::{Destination, Keyspaces, Target};
+use crate::monitor::measure;
 use crate::services::Services;
 use crate::{errors, session};
 use quorate_wire::etcd::etcdserverpb::kv_server::KvServer;
+use quorate_wire::etcd::rpcs::Rpc;
 use quorate_wire::native::v1::data_server::DataServer;
 use quorate_wire::{SESSION_METADATA, failure};
 use std::convert::Infallible;
@@ -23,8 +25,18 @@ pub struct Router {
 }
 
 impl Router {
-    /// Responds to a call.
+    /// Responds to a call, and counts it in the load of this member.
     pub async fn answer(&self, request: Request<Body>) -> Response<Body> {
+        let is_measured = Rpc::of_path(request.uri().path()).is_some_and(measure::is_measured);
+        let is_forwarded = request.headers().contains_key(FORWARDED);
+        let call = std::pin::pin!(self.authorize(request));
+        match is_measured {
+            true => measure::call(&self.services.service.load, is_forwarded, call).await,
+            false => call.await,
+        }
+    }
+
+    async fn authorize(&self, request: Request<Body>) -> Response<Body> {
         let (service, cut) = (&self.services.service, cut_in(request.headers()));
         if let Some(cut) = cut
             && let Err(failure) = service.host.confirm_cut(cut).await

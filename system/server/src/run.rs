@@ -17,6 +17,7 @@ use crate::keyspace::forward::Members;
 use crate::keyspace::places::PlacementService;
 use crate::member::gossip::GossipService;
 use crate::metrics::Metrics;
+use crate::monitor::MonitorService;
 use crate::router::Router;
 use crate::serve_error::ServeError;
 use crate::service::{Limits, Service};
@@ -29,8 +30,10 @@ use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
 use quorate_wire::native::v1::backup_server::BackupServer;
 use quorate_wire::native::v1::cut_server::CutServer;
+use quorate_wire::native::v1::faults_server::FaultsServer;
 use quorate_wire::native::v1::gossip_server::GossipServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
+use quorate_wire::native::v1::monitor_server::MonitorServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
 use std::io;
 use std::net::TcpListener;
@@ -267,7 +270,7 @@ fn serve(
     health: &HealthReporter,
 ) -> Result<Vec<JoinHandle<()>>, ServeError> {
     let start = |error: &dyn std::fmt::Display| ServeError::Start(error.to_string());
-    let router = Arc::new(router(config, service, health).map_err(ServeError::Start)?);
+    let router = Arc::new(router(config, extensions, service, health).map_err(ServeError::Start)?);
     let count = config.client_threads.max(1);
     let edge = &config.edge;
     let metrics = Metrics::new(count, edge.extensive_metrics, edge.slow_request, tracer);
@@ -312,6 +315,7 @@ fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
         client_cert_auth: extensions.client_cert_auth,
         max_message_bytes: config.max_request_bytes + GRPC_OVERHEAD_BYTES,
         gateway: edge.gateway,
+        dashboard: extensions.dashboard,
         cors: edge.cors.clone(),
         hosts: edge.host_whitelist.clone(),
         redis_databases: extensions.redis_databases.clone(),
@@ -320,6 +324,7 @@ fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
 
 fn router(
     config: &Config,
+    extensions: &Extensions,
     service: &Arc<Service>,
     health: &HealthReporter,
 ) -> Result<Router, String> {
@@ -334,6 +339,8 @@ fn router(
     let reader = crate::cut::Reader { service: service.clone(), members: members.clone() };
     let backup = BackupServer::new(BackupService(reader.clone()));
     let cut = CutServer::new(crate::cut::CutService::new(reader));
+    let monitor =
+        MonitorService { service: service.clone(), local: extensions.local_cluster.clone() };
     let health = HealthServer::new(HealthService::from_health_reporter(health.clone()));
     let reflect = || {
         tonic_reflection::server::Builder::configure()
@@ -353,6 +360,8 @@ fn router(
         .add_service(backup.max_decoding_message_size(limit))
         .add_service(cut.max_decoding_message_size(limit))
         .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
+        .add_service(FaultsServer::new(monitor.clone()).max_decoding_message_size(limit))
+        .add_service(MonitorServer::new(monitor).max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);

@@ -99,6 +99,8 @@ pub struct Service {
     pub ids: Arc<crate::ids::Shared>,
     /// The maps and the waiting steps of sharded keyspaces.
     pub shards: Arc<crate::shards::Shared>,
+    /// The requests of the last hour.
+    pub load: Arc<crate::monitor::load::Load>,
 }
 
 impl Service {
@@ -133,6 +135,7 @@ impl Service {
             consul: Arc::default(),
             ids: Arc::default(),
             shards: Arc::default(),
+            load: Arc::default(),
             redis: strong::Shared::default(),
         }))
     }
@@ -163,6 +166,7 @@ impl Service {
             consul: self.consul.clone(),
             ids: self.ids.clone(),
             shards: self.shards.clone(),
+            load: self.load.clone(),
             redis: strong::Shared::default(),
         })
     }
@@ -246,6 +250,7 @@ impl Service {
     /// Replicates an action of the caller and returns its outcome.
     pub async fn write(&self, caller: Caller, action: Action) -> Result<Outcome, Status> {
         audit::note(&action);
+        crate::monitor::measure::note_action(self.host.keyspace_id(), &action);
         self.check_load()?;
         self.check_write(&caller, &action).await?;
         self.quota.check(&action, &self.host)?;

@@ -60,6 +60,7 @@ mod shards;
 mod snapshot;
 mod stream;
 pub mod suspicion;
+mod top;
 mod txn;
 mod units;
 mod user;
@@ -123,6 +124,7 @@ enum Command {
     #[command(subcommand)]
     Ring(ring::Command),
     MoveLeader(move_leader::Arguments),
+    Top(top::Arguments),
     /// Health, status and hash of each member
     Endpoint(endpoint::Arguments),
     /// Saves, checks and restores a copy of the whole store
@@ -232,6 +234,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Keyspace(command) => keyspace::run(command, global).await,
         Command::Ring(command) => ring::run(command, global).await,
         Command::MoveLeader(arguments) => move_leader::run(arguments, global).await,
+        Command::Top(arguments) => top::run(arguments, global).await,
         Command::Endpoint(arguments) => endpoint::run(arguments, global).await,
         Command::Snapshot(command) => snapshot::run(command, global).await,
         Command::Invariant(command) => invariant::run(command, global).await,

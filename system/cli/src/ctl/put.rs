@@ -6,7 +6,7 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use clap::Args;
 use quorate_client::etcd::etcdserverpb::PutRequest;
-use quorate_client::native::{Condition, DataPutResponse, Operation};
+use quorate_client::native::{Condition, DataPutRequest, DataPutResponse, Operation, operation};
 
 use super::answers;
 use super::eventual::{self, Terms, unless_eventual};
@@ -53,25 +53,31 @@ pub struct Arguments {
     /// Write only if the key does not exist
     #[arg(long, conflicts_with_all = ["prev_kv", "ignore_value", "ignore_lease", "lease", "write", "read", "context"])]
     if_absent: bool,
+    /// Write only if the key has this version, as `history` and the dashboard show it
+    #[arg(long, value_name = "VERSION", conflicts_with_all = ["if_value", "if_absent", "prev_kv", "ignore_value", "ignore_lease", "write", "read", "context"])]
+    if_version: Option<String>,
     #[command(flatten)]
     terms: Terms,
 }
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let terms = arguments.terms.clone();
-    let expected = arguments.if_value.clone().map(OsString::into_vec);
-    let is_conditional = arguments.if_absent || expected.is_some();
+    let (value, version) = (arguments.if_value.clone(), arguments.if_version.clone());
+    let is_conditional = arguments.if_absent || value.is_some() || version.is_some();
     let request = arguments.request(read_stdin)?;
     let (mut output, client) = (global.output()?, global.client()?);
     if is_conditional {
         if output.format == Format::Table {
             return Err(output.unsupported());
         }
-        let condition = match expected {
-            Some(expected) => Condition::value(&request.key, expected),
-            None => Condition::exists(&request.key, false),
+        let condition = match (value, version) {
+            (Some(value), _) => Condition::value(&request.key, value.into_vec()),
+            (None, Some(version)) => Condition::version(&request.key, version),
+            (None, None) => Condition::exists(&request.key, false),
         };
-        let put = Operation::put(request.key, request.value);
+        let PutRequest { key, value, lease, .. } = request;
+        let put = DataPutRequest { key, value, lease, ..DataPutRequest::default() };
+        let put = Operation { kind: Some(operation::Kind::Put(put)) };
         let served = super::session::data(&client)
             .serial()
             .transact(vec![condition], vec![put])

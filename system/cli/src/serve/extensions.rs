@@ -22,6 +22,8 @@ pub fn of(settings: &Settings) -> Result<Extensions, FlagError> {
         value::databases(settings.text("redis-db")).expect("checked when it was set");
     all.discovery = super::discovery::options(settings)?;
     all.consul = consul(settings)?;
+    all.dashboard = settings.is("dashboard");
+    all.local_cluster = super::local::of(settings);
     Ok(all)
 }
 

@@ -9,6 +9,7 @@ mod discovery;
 mod edge;
 mod extensions;
 mod gates;
+mod local;
 mod logging;
 mod memory;
 mod place;

@@ -212,6 +212,18 @@ pub const FLAGS: &[Flag] = &[
          and only a member that it started takes it.",
     ),
     works(
+        "dashboard",
+        "true",
+        Bool,
+        "Serve the web page /dashboard on the client URLs. The page needs the JSON gateway.",
+    ),
+    works(
+        "local-cluster",
+        "",
+        Path,
+        "For experiments: the data directory of `quorate up`, which sets this flag. The dashboard can then pause, kill and cut off members.",
+    ),
+    works(
         "exit-with-parent",
         "false",
         Bool,

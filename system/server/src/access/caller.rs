@@ -17,6 +17,7 @@ use crate::audit::{self, Call};
 use crate::errors;
 use crate::keyspace::Destination;
 use crate::keyspace::forward::FORWARDED;
+use crate::monitor::measure;
 use crate::service::Service;
 use bytes::Bytes;
 use quorate_host::View;
@@ -209,9 +210,26 @@ impl Service {
         right: Right,
     ) -> Result<(), Status> {
         let keyspace = self.host.keyspace_id();
+        measure::note(keyspace, span.key, right);
+        self.check_range(known, view, keyspace, span, right)
+    }
+
+    fn check_range(
+        &self,
+        known: &Known,
+        view: &View,
+        keyspace: u64,
+        span: Span<'_>,
+        right: Right,
+    ) -> Result<(), Status> {
         self.may(known, view, |auth, caller| {
             auth.check_range_in(caller, keyspace, span, right).map_err(errors::unauthorized)
         })
+    }
+
+    /// Whether the caller sees these keys of any keyspace in a list. Call it on the service of the default keyspace.
+    pub fn sees_in(&self, known: &Known, view: &View, keyspace: u64, span: Span<'_>) -> bool {
+        self.check_range(known, view, keyspace, span, Right::Read).is_ok()
     }
 
     /// Whether the caller has a right on keys of a keyspace that is not one group: an eventual, a causal or a sharded one. Call it on the service of the default
@@ -227,9 +245,8 @@ impl Service {
         right: Right,
     ) -> Result<(), Status> {
         audit::note_span(span, right);
-        self.may(known, &self.view(), |auth, caller| {
-            auth.check_range_in(caller, keyspace, span, right).map_err(errors::unauthorized)
-        })
+        measure::note(keyspace, span.key, right);
+        self.check_range(known, &self.view(), keyspace, span, right)
     }
 
     /// Whether the caller has a permission for some keys of a keyspace, by the users of this view of the catalogue.
@@ -270,7 +287,10 @@ impl Service {
             .map_err(crate::errors::unreadable)
         })?;
         quorate_store::touch::visit_txn(txn, &mut |touch| match touch {
-            Touch::Keys { span, .. } => readable_in_shard(view, span),
+            Touch::Keys { span, .. } => {
+                measure::note(keyspace, span.key, Right::Read);
+                readable_in_shard(view, span)
+            }
             Touch::LeaseKeys { .. } => Ok(()),
         })
     }

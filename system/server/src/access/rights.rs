@@ -80,7 +80,10 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::KeyspaceDescribe => Needs::User,
         Rpc::KeyspaceList | Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
         Rpc::IdsSetLayout | Rpc::PlacementSet => Needs::Root,
-        Rpc::PlacementList => Needs::User,
+        Rpc::PlacementList | Rpc::MonitorWatch => Needs::User,
+        // Users see the keys that they may read.
+        Rpc::MonitorHeatMap => Needs::User,
+        Rpc::FaultsApply => Needs::Root,
         Rpc::ClusterMemberAdd | Rpc::ClusterMemberRemove | Rpc::ClusterMemberUpdate => Needs::Root,
         Rpc::ClusterMemberList | Rpc::GossipSuspicion => Needs::User,
         Rpc::ClusterMemberPromote => Needs::Root,
@@ -120,6 +123,7 @@ pub fn is_long(rpc: Rpc) -> bool {
             | Rpc::CutScan
             | Rpc::DataWatch
             | Rpc::ConfigWatch
+            | Rpc::MonitorWatch
             | Rpc::DiscoveryWatch
             | Rpc::LeaseLeaseKeepAlive
             | Rpc::LockLock

@@ -116,6 +116,16 @@ impl StreamAuthorization {
         service.may_lease(&self.known, view, lease, right)
     }
 
+    /// Whether the caller currently has the role root.
+    ///
+    /// # Errors
+    /// The caller is no user any more.
+    pub fn is_root(&mut self, service: &Service, view: &View) -> Result<bool, Status> {
+        self.confirm(service, view)?;
+        service.may_enter(&self.known, view, 0)?;
+        Ok(service.may_manage(&self.known, view).is_ok())
+    }
+
     /// Checks that the user is still the one that was identified.
     fn confirm(&mut self, service: &Service, view: &View) -> Result<(), Status> {
         let users = service.confirmed_users(view)?;

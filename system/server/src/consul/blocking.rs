@@ -95,6 +95,7 @@ impl Call<'_> {
             Source::Catalogue(_) => quorate_discovery::keys::all(),
         };
         audit::note_span((&range).into(), Right::Read);
+        crate::monitor::measure::note(0, &range.key, Right::Read);
         let (mut known, mut users) = (self.known.clone(), users_of(&service.view()));
         self.catch_up(&source, is_stale && after <= service.view().revision()).await?;
         // The watch begins before the first read, so that no change falls between them.

@@ -154,7 +154,10 @@ impl Call<'_> {
 
     /// Checks the caller's rights by the newest users. Returns the name under which the member commits for the caller.
     pub(super) async fn authorize(&self, needs: &[(KeyRange, Right)]) -> Result<Caller, Failed> {
-        needs.iter().for_each(|(range, right)| audit::note_span(range.into(), *right));
+        for (range, right) in needs {
+            audit::note_span(range.into(), *right);
+            crate::monitor::measure::note(0, &range.key, *right);
+        }
         if !self.service.view().auth().enabled() {
             // The log refuses this caller if authentication was turned on meanwhile.
             return Ok(Caller::default());

@@ -20,7 +20,7 @@ use tonic::{Request, Response, Status};
 pub struct MaintenanceService(pub Arc<Service>);
 
 /// A write or sync of the log that takes longer is reported in the status.
-const HUNG_DISK: Duration = Duration::from_secs(3);
+pub const HUNG_DISK: Duration = Duration::from_secs(3);
 
 /// Blobs of a snapshot that wait for a slow client.
 const SNAPSHOT_BUFFER: usize = 4;

@@ -12,6 +12,7 @@ mod answer;
 pub mod body;
 mod call_bodies;
 mod connection;
+mod dashboard;
 mod dispatch;
 pub mod gateway;
 pub mod listen;
@@ -50,6 +51,8 @@ pub struct FrontOptions {
     pub max_message_bytes: usize,
     /// Serve the JSON gateway.
     pub gateway: bool,
+    /// Serve the dashboard.
+    pub dashboard: bool,
     /// Origins whose web pages may call the member; `*` allows any.
     pub cors: Vec<String>,
     /// Host names that clients may use without TLS; `*` allows any.

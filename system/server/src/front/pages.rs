@@ -1,21 +1,27 @@
-//! Responses to requests that are not gRPC: health, version, metrics and the JSON gateway.
+//! Responses to requests that are not gRPC: health, version, metrics, the dashboard and the JSON gateway.
 
 use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};
 use super::body::RequestBody;
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
+use super::dashboard;
 use super::gateway::transcode::OWN;
 use super::listen::Serves;
 use crate::member::health;
 use crate::member::version::{ETCD_VERSION, cluster_version};
 use crate::metrics::variables;
+use crate::monitor::measure;
 use http::header::{HOST, ORIGIN};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use quorate_wire::etcd::rpcs::Rpc;
 
 /// The prefix of the gateway's calls to etcd's services, and an old one that etcd still accepts.
 const GATEWAY: &str = "/v3/";
 const OLD_GATEWAY: &str = "/v3beta/";
+
+/// The services that start or stop processes. The default of `--cors`, `*`, does not open them to other web sites.
+const NOT_FOR_FOREIGN_PAGES: [&str; 2] = ["quorate.v1.Faults/", "quorate.v1.Laboratory/"];
 
 /// Responds to a request.
 pub async fn answer(
@@ -33,8 +39,14 @@ pub async fn answer(
             address: connection.addresses.remote_addr,
             certified: connection.identity.clone(),
         };
+        let is_blocking = request.uri().query().is_some_and(|query| query.contains("index="));
         let answer = crate::consul::answer(&front.service, &front.options.cors, client, request);
-        return ResponseBody::answer(answer.await, None, false);
+        let answer = std::pin::pin!(answer);
+        let response = match is_blocking {
+            true => answer.await,
+            false => measure::call(&front.service.load, false, answer).await,
+        };
+        return ResponseBody::answer(response, None, false);
     }
     let origin = allowed_origin(front, &request);
     let mut response = if request.method() == Method::OPTIONS {
@@ -69,9 +81,23 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
         Serves::Metrics if is_watched => {}
         Serves::Metrics | Serves::Grpc | Serves::Redis | Serves::Consul => return not_found(),
     }
-    let own = path.strip_prefix('/').filter(|call| call.starts_with(OWN));
+    let below = path.strip_prefix("/dashboard").filter(|it| it.is_empty() || it.starts_with('/'));
+    if let Some(below) = below.filter(|_| front.options.dashboard) {
+        if !front.options.gateway {
+            let why = "the dashboard needs the JSON gateway: set --enable-grpc-gateway\n";
+            return text(StatusCode::NOT_FOUND, why);
+        }
+        return dashboard::answer(front, request.method(), below, request.headers());
+    }
+    let is_call = |call: &&str| call.starts_with(OWN) || Rpc::of_path(path).is_some();
+    let own = path.strip_prefix('/').filter(is_call);
     let call = path.strip_prefix(GATEWAY).or_else(|| path.strip_prefix(OLD_GATEWAY)).or(own);
     if let Some(call) = call.filter(|_| front.options.gateway) {
+        let is_protected = NOT_FOR_FOREIGN_PAGES.iter().any(|service| call.starts_with(service));
+        if is_protected && dashboard::is_from_foreign_page(front, &request) {
+            let why = "a web page of another site may make this call only if --cors names it\n";
+            return text(StatusCode::FORBIDDEN, why);
+        }
         let call = call.to_owned();
         let (router, calls) = (connection.router.clone(), connection.calls.clone());
         let addresses = connection.addresses.clone();

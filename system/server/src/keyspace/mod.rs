@@ -34,16 +34,18 @@ use tonic::Status;
 use usage::Usage;
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
-const OF_THE_CLUSTER: [&str; 10] = [
+const OF_THE_CLUSTER: [&str; 12] = [
     "/etcdserverpb.Auth/",
     "/etcdserverpb.Cluster/",
     "/etcdserverpb.Maintenance/Downgrade",
     "/quorate.v1.Backup/",
     "/quorate.v1.Cut/",
     "/quorate.v1.Discovery/",
+    "/quorate.v1.Faults/",
     "/quorate.v1.Gossip/",
     "/quorate.v1.Ids/",
     "/quorate.v1.Keyspace/",
+    "/quorate.v1.Monitor/",
     "/quorate.v1.Placement/",
 ];
 

@@ -10,17 +10,21 @@ use tonic::{Request, Response, Status};
 /// The service.
 pub struct GossipService(pub Arc<Service>);
 
-fn described((member, suspicion): (MemberInfo, Option<Suspicion>)) -> pb::MemberSuspicion {
-    let state = suspicion.map_or(pb::MemberState::Unspecified, |it| match it.health {
+/// The state of a member in the API.
+pub fn state_of(suspicion: Option<Suspicion>) -> pb::MemberState {
+    suspicion.map_or(pb::MemberState::Unspecified, |it| match it.health {
         Health::Alive => pb::MemberState::Alive,
         Health::Unreachable => pb::MemberState::Unreachable,
         Health::Suspected => pb::MemberState::Suspected,
         Health::Dead => pb::MemberState::Dead,
-    });
+    })
+}
+
+fn described((member, suspicion): (MemberInfo, Option<Suspicion>)) -> pb::MemberSuspicion {
     pb::MemberSuspicion {
         member: member.id.0,
         name: member.name,
-        state: state.into(),
+        state: state_of(suspicion).into(),
         phi: suspicion.map_or(0.0, |it| it.phi),
         silent_ms: suspicion.map_or(0, |it| it.silence.as_millis() as u64),
     }

@@ -20,6 +20,7 @@ use super::writes::{self, Told};
 use super::{MAX_ARGUMENT, Redis, told};
 use crate::audit::{self, Audit, NamedCall};
 use crate::front::stream::Stream;
+use crate::monitor::measure;
 use crate::router::Router;
 use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
@@ -140,13 +141,14 @@ impl Connection {
             return self.output.len() < MAX_UNREAD;
         }
         self.session.refresh().await;
-        let mut count = 0;
+        let (mut count, mut accesses, begun) = (0, Vec::new(), std::time::Instant::now());
         while self.output.len() < MAX_UNREAD && !self.session.is_closing() {
             parser.set_authenticated(self.session.is_authenticated());
             let error = match parser.read(input, arguments) {
                 Ok(true) => {
                     count += 1;
-                    self.run(arguments, !input.is_empty()).await;
+                    let command = std::pin::pin!(self.run(arguments, !input.is_empty()));
+                    accesses.extend(measure::access_of(command).await.1);
                     continue;
                 }
                 Ok(false) if input.len() <= MAX_REQUEST => break,
@@ -159,6 +161,8 @@ impl Connection {
             self.session.close();
         }
         self.settle().await;
+        // The commands of a pipeline get their replies together, so they have one latency.
+        self.redis.service.load.count(accesses, begun.elapsed());
         self.session.publish_count();
         self.redis.commands.fetch_add(count, Ordering::Relaxed);
         self.output.len() < MAX_UNREAD

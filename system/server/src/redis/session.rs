@@ -7,6 +7,7 @@ use super::plan::Plan;
 use super::rights::{self, Rights};
 use super::strong::Strong;
 use super::{server, token, walk};
+use crate::monitor::measure;
 use crate::router::Router;
 use crate::service::Service;
 use bytes::{Bytes, BytesMut};
@@ -282,7 +283,7 @@ impl Session {
             ));
         }
         let is_allowed = self.rights.as_ref().is_none_or(|rights| rights.has(keyspace, key, right));
-        if is_allowed { Ok(()) } else { Err(NO_RIGHT.to_owned()) }
+        is_allowed.then(|| measure::note(keyspace, key, right)).ok_or_else(|| NO_RIGHT.to_owned())
     }
 
     /// Whether the client may know that a key exists.

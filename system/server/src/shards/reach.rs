@@ -159,6 +159,9 @@ async fn respond(service: &Arc<Service>, group: u64, call: Call) -> Response {
 
 /// Answers a call of another member.
 pub(super) async fn answer(service: Arc<Service>, incoming: IncomingCall) {
+    if let Some(response) = crate::monitor::peers::respond(&service, &incoming.request).await {
+        return incoming.respond(response);
+    }
     let mut response = Vec::new();
     if let Some((group, call)) = Codec::decode(incoming.request.clone()) {
         response = respond(&service, group, call).await.encode();

@@ -5445,6 +5445,990 @@ pub mod cut_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// A request for reports.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MonitorWatchRequest {
+    /// The first report has the load of this many seconds, at most 3,600. 0 means 300.
+    #[prost(uint32, tag = "1")]
+    pub span_seconds: u32,
+    /// The length of one load sample, at most 60. 0 means 1.
+    #[prost(uint32, tag = "2")]
+    pub step_seconds: u32,
+}
+/// The state of the cluster, as the asked member has collected it.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct MonitorReport {
+    /// The response header, with the id of the asked member.
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<super::super::etcdserverpb::ResponseHeader>,
+    /// All members, by name.
+    #[prost(message, repeated, tag = "2")]
+    pub members: ::prost::alloc::vec::Vec<MemberReport>,
+    /// The leader of the default keyspace; 0 if no member that answered knows one.
+    #[prost(uint64, tag = "3")]
+    pub leader: u64,
+    /// What needs attention, the most urgent first.
+    #[prost(message, repeated, tag = "4")]
+    pub alarms: ::prost::alloc::vec::Vec<MonitorAlarm>,
+    /// The load of all members, oldest first. Later reports have only the newest samples, which replace those with the same time.
+    #[prost(message, repeated, tag = "5")]
+    pub load: ::prost::alloc::vec::Vec<LoadSample>,
+    /// The load of the last three seconds.
+    #[prost(message, optional, tag = "6")]
+    pub current: ::core::option::Option<LoadSample>,
+    /// The level of features that all members support.
+    #[prost(uint32, tag = "7")]
+    pub cluster_level: u32,
+    /// True while authentication is on.
+    #[prost(bool, tag = "8")]
+    pub authentication: bool,
+    /// Set if the caller may use the service Faults.
+    #[prost(message, optional, tag = "9")]
+    pub local: ::core::option::Option<LocalCluster>,
+}
+/// One member.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct MemberReport {
+    /// Its id.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    /// Its name; empty if it was never started.
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    /// Its zone.
+    #[prost(string, tag = "3")]
+    pub zone: ::prost::alloc::string::String,
+    /// Where clients reach it.
+    #[prost(string, repeated, tag = "4")]
+    pub client_urls: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// True if it does not vote.
+    #[prost(bool, tag = "5")]
+    pub learner: bool,
+    /// What the asked member believes about it.
+    #[prost(enumeration = "MemberState", tag = "6")]
+    pub state: i32,
+    /// What it says about itself. Not set if it did not answer in time, or if its build is too old for the question.
+    #[prost(message, optional, tag = "7")]
+    pub status: ::core::option::Option<MemberStatus>,
+    /// How many committed entries of the default keyspace it has not applied.
+    #[prost(uint64, tag = "8")]
+    pub lag: u64,
+    /// Its reads and writes per second.
+    #[prost(double, tag = "9")]
+    pub requests: f64,
+    /// The level of its build, as it last told the asked member.
+    #[prost(uint32, tag = "10")]
+    pub level: u32,
+}
+/// What a member says about itself.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct MemberStatus {
+    /// Its release, "+", and the level of its build.
+    #[prost(string, tag = "1")]
+    pub build: ::prost::alloc::string::String,
+    /// Its term in the default keyspace.
+    #[prost(uint64, tag = "2")]
+    pub term: u64,
+    /// The leader that it knows; 0 for none.
+    #[prost(uint64, tag = "3")]
+    pub leader: u64,
+    /// Its commit index.
+    #[prost(uint64, tag = "4")]
+    pub commit: u64,
+    /// The index of the last entry that it has applied.
+    #[prost(uint64, tag = "5")]
+    pub applied: u64,
+    /// The bytes of its states on disk.
+    #[prost(uint64, tag = "6")]
+    pub disk_bytes: u64,
+    /// The free bytes of its disk, if they are known.
+    #[prost(uint64, optional, tag = "7")]
+    pub free_bytes: ::core::option::Option<u64>,
+    /// The bytes of the default keyspace that count towards the quota.
+    #[prost(uint64, tag = "8")]
+    pub used_bytes: u64,
+    /// The quota of the default keyspace; 0 for none.
+    #[prost(uint64, tag = "9")]
+    pub quota_bytes: u64,
+    /// The seconds since it began to serve.
+    #[prost(uint64, tag = "10")]
+    pub uptime_seconds: u64,
+    /// The alarms that it knows.
+    #[prost(message, repeated, tag = "11")]
+    pub alarms: ::prost::alloc::vec::Vec<MonitorAlarm>,
+}
+/// A condition that needs attention.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct MonitorAlarm {
+    /// The reason.
+    #[prost(enumeration = "MonitorAlarmKind", tag = "1")]
+    pub kind: i32,
+    /// The member that it concerns; 0 for the whole cluster.
+    #[prost(uint64, tag = "2")]
+    pub member: u64,
+    /// The keyspace that it concerns; empty for the default keyspace, or for none.
+    #[prost(string, tag = "3")]
+    pub keyspace: ::prost::alloc::string::String,
+}
+/// The requests for keys during some seconds, over all protocols. A request that changes a key is a write. Watches and waits for locks do not count.
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct LoadSample {
+    /// The start, in seconds since 1970 by the clock of the asked member.
+    #[prost(uint32, tag = "1")]
+    pub time: u32,
+    /// The reads.
+    #[prost(message, optional, tag = "2")]
+    pub reads: ::core::option::Option<RequestLoad>,
+    /// The writes.
+    #[prost(message, optional, tag = "3")]
+    pub writes: ::core::option::Option<RequestLoad>,
+    /// The requests per second that failed through no fault of their own, or that their clients gave up. Redis commands do not count here.
+    #[prost(float, tag = "4")]
+    pub failures: f32,
+}
+/// The requests of one sort. The latencies are measured in the members, and are exact to 10 %.
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct RequestLoad {
+    /// Requests per second.
+    #[prost(float, tag = "1")]
+    pub rate: f32,
+    /// The median latency, in microseconds; 0 without requests.
+    #[prost(uint32, tag = "2")]
+    pub p50_us: u32,
+    /// The 99th percentile of the latency, in microseconds; 0 without requests.
+    #[prost(uint32, tag = "3")]
+    pub p99_us: u32,
+}
+/// A request for a heat map.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HeatMapRequest {
+    /// The keyspace; empty for the default one.
+    #[prost(string, tag = "1")]
+    pub keyspace: ::prost::alloc::string::String,
+    /// Only keys that begin with this. Members remember the first 64 bytes of a key.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub prefix: ::prost::bytes::Bytes,
+    /// The seconds of one of the 60 columns: 10, 20, 30, 40, 50 or 60. 0 means 10.
+    #[prost(uint32, tag = "3")]
+    pub step_seconds: u32,
+}
+/// The use of keys over time, estimated from samples. A request counts for one of its keys, and a range for its first key.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct HeatMapResponse {
+    /// The start of the first column, in seconds since 1970. The last column is the current one.
+    #[prost(uint32, tag = "1")]
+    pub time: u32,
+    /// The seconds of one column.
+    #[prost(uint32, tag = "2")]
+    pub step_seconds: u32,
+    /// At most 48 ranges, in the order of their keys.
+    #[prost(message, repeated, tag = "3")]
+    pub rows: ::prost::alloc::vec::Vec<HeatMapRow>,
+}
+/// A range of keys.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HeatMapRow {
+    /// The first sampled key.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub first: ::prost::bytes::Bytes,
+    /// The last sampled key.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub last: ::prost::bytes::Bytes,
+    /// The number of reads in each column.
+    #[prost(uint32, repeated, tag = "3")]
+    pub reads: ::prost::alloc::vec::Vec<u32>,
+    /// The number of writes in each column.
+    #[prost(uint32, repeated, tag = "4")]
+    pub writes: ::prost::alloc::vec::Vec<u32>,
+}
+/// A cluster that `quorate up` runs.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LocalCluster {
+    /// Its data directory.
+    #[prost(string, tag = "1")]
+    pub data_dir: ::prost::alloc::string::String,
+    /// The names of the members whose processes do not run.
+    #[prost(string, repeated, tag = "2")]
+    pub down: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The names of the members whose processes are paused.
+    #[prost(string, repeated, tag = "3")]
+    pub paused: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The links that are cut, as "n1->n2".
+    #[prost(string, repeated, tag = "4")]
+    pub cuts: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A fault, or its repair.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FaultRequest {
+    /// What to do.
+    #[prost(enumeration = "FaultAction", tag = "1")]
+    pub action: i32,
+    /// The name of the member.
+    #[prost(string, tag = "2")]
+    pub member: ::prost::alloc::string::String,
+}
+/// The action is done.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FaultResponse {
+    /// What was done, for people.
+    #[prost(string, tag = "1")]
+    pub text: ::prost::alloc::string::String,
+}
+/// The reasons for alarms, the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum MonitorAlarmKind {
+    /// Never sent.
+    Unspecified = 0,
+    /// The default keyspace has no leader.
+    NoLeader = 1,
+    /// The state of a member differs from that of the others.
+    Corrupt = 2,
+    /// A quota or a disk is full.
+    NoSpace = 3,
+    /// A member does not answer.
+    MemberSilent = 4,
+    /// The disk of a member does not finish a write.
+    DiskHangs = 5,
+    /// A member is more than 5,000 entries behind.
+    Lagging = 6,
+    /// The default keyspace has used 80 % of its quota, or a disk has less than 384 MiB free.
+    LowSpace = 7,
+    /// The members run different builds.
+    MixedBuilds = 8,
+}
+impl MonitorAlarmKind {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "MONITOR_ALARM_KIND_UNSPECIFIED",
+            Self::NoLeader => "MONITOR_ALARM_KIND_NO_LEADER",
+            Self::Corrupt => "MONITOR_ALARM_KIND_CORRUPT",
+            Self::NoSpace => "MONITOR_ALARM_KIND_NO_SPACE",
+            Self::MemberSilent => "MONITOR_ALARM_KIND_MEMBER_SILENT",
+            Self::DiskHangs => "MONITOR_ALARM_KIND_DISK_HANGS",
+            Self::Lagging => "MONITOR_ALARM_KIND_LAGGING",
+            Self::LowSpace => "MONITOR_ALARM_KIND_LOW_SPACE",
+            Self::MixedBuilds => "MONITOR_ALARM_KIND_MIXED_BUILDS",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "MONITOR_ALARM_KIND_UNSPECIFIED" => Some(Self::Unspecified),
+            "MONITOR_ALARM_KIND_NO_LEADER" => Some(Self::NoLeader),
+            "MONITOR_ALARM_KIND_CORRUPT" => Some(Self::Corrupt),
+            "MONITOR_ALARM_KIND_NO_SPACE" => Some(Self::NoSpace),
+            "MONITOR_ALARM_KIND_MEMBER_SILENT" => Some(Self::MemberSilent),
+            "MONITOR_ALARM_KIND_DISK_HANGS" => Some(Self::DiskHangs),
+            "MONITOR_ALARM_KIND_LAGGING" => Some(Self::Lagging),
+            "MONITOR_ALARM_KIND_LOW_SPACE" => Some(Self::LowSpace),
+            "MONITOR_ALARM_KIND_MIXED_BUILDS" => Some(Self::MixedBuilds),
+            _ => None,
+        }
+    }
+}
+/// What to do to a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum FaultAction {
+    /// Refused.
+    Unspecified = 0,
+    /// Holds its process (SIGSTOP).
+    Pause = 1,
+    /// Lets its process continue (SIGCONT).
+    Resume = 2,
+    /// Ends its process at once (SIGKILL).
+    Kill = 3,
+    /// Starts its process again.
+    Restart = 4,
+    /// Loses all packets between it and the other members.
+    Cut = 5,
+    /// Lets these packets through again.
+    Heal = 6,
+}
+impl FaultAction {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unspecified => "FAULT_ACTION_UNSPECIFIED",
+            Self::Pause => "FAULT_ACTION_PAUSE",
+            Self::Resume => "FAULT_ACTION_RESUME",
+            Self::Kill => "FAULT_ACTION_KILL",
+            Self::Restart => "FAULT_ACTION_RESTART",
+            Self::Cut => "FAULT_ACTION_CUT",
+            Self::Heal => "FAULT_ACTION_HEAL",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "FAULT_ACTION_UNSPECIFIED" => Some(Self::Unspecified),
+            "FAULT_ACTION_PAUSE" => Some(Self::Pause),
+            "FAULT_ACTION_RESUME" => Some(Self::Resume),
+            "FAULT_ACTION_KILL" => Some(Self::Kill),
+            "FAULT_ACTION_RESTART" => Some(Self::Restart),
+            "FAULT_ACTION_CUT" => Some(Self::Cut),
+            "FAULT_ACTION_HEAL" => Some(Self::Heal),
+            _ => None,
+        }
+    }
+}
+/// Generated client implementations.
+pub mod monitor_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Each member keeps the load of its last hour in memory. The asked member collects it from the others, and needs no quorum for that.
+    /// The history of a member is missing while that member does not answer, and ends with its process.
+    #[derive(Debug, Clone)]
+    pub struct MonitorClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> MonitorClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> MonitorClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            MonitorClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Sends a report at once, and then one each second. Any user may call it.
+        pub async fn watch(
+            &mut self,
+            request: impl tonic::IntoRequest<super::MonitorWatchRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::MonitorReport>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Monitor/Watch");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Monitor", "Watch"));
+            self.inner.server_streaming(req, path, codec).await
+        }
+        /// Estimates how often ranges of keys were used. The caller sees only keys that it may read.
+        pub async fn heat_map(
+            &mut self,
+            request: impl tonic::IntoRequest<super::HeatMapRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::HeatMapResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Monitor/HeatMap",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Monitor", "HeatMap"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod monitor_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with MonitorServer.
+    #[async_trait]
+    pub trait Monitor: std::marker::Send + std::marker::Sync + 'static {
+        /// Server streaming response type for the Watch method.
+        type WatchStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::MonitorReport, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Sends a report at once, and then one each second. Any user may call it.
+        async fn watch(
+            &self,
+            request: tonic::Request<super::MonitorWatchRequest>,
+        ) -> std::result::Result<tonic::Response<Self::WatchStream>, tonic::Status>;
+        /// Estimates how often ranges of keys were used. The caller sees only keys that it may read.
+        async fn heat_map(
+            &self,
+            request: tonic::Request<super::HeatMapRequest>,
+        ) -> std::result::Result<tonic::Response<super::HeatMapResponse>, tonic::Status>;
+    }
+    /// Each member keeps the load of its last hour in memory. The asked member collects it from the others, and needs no quorum for that.
+    /// The history of a member is missing while that member does not answer, and ends with its process.
+    #[derive(Debug)]
+    pub struct MonitorServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> MonitorServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for MonitorServer<T>
+    where
+        T: Monitor,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Monitor/Watch" => {
+                    #[allow(non_camel_case_types)]
+                    struct WatchSvc<T: Monitor>(pub Arc<T>);
+                    impl<
+                        T: Monitor,
+                    > tonic::server::ServerStreamingService<super::MonitorWatchRequest>
+                    for WatchSvc<T> {
+                        type Response = super::MonitorReport;
+                        type ResponseStream = T::WatchStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::MonitorWatchRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Monitor>::watch(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = WatchSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Monitor/HeatMap" => {
+                    #[allow(non_camel_case_types)]
+                    struct HeatMapSvc<T: Monitor>(pub Arc<T>);
+                    impl<T: Monitor> tonic::server::UnaryService<super::HeatMapRequest>
+                    for HeatMapSvc<T> {
+                        type Response = super::HeatMapResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HeatMapRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Monitor>::heat_map(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HeatMapSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for MonitorServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Monitor";
+    impl<T> tonic::server::NamedService for MonitorServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Generated client implementations.
+pub mod faults_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Breaks and repairs the members of a cluster that `quorate up` runs. Other clusters answer FAILED_PRECONDITION.
+    #[derive(Debug, Clone)]
+    pub struct FaultsClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> FaultsClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> FaultsClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            FaultsClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Does what `quorate node` does. The call needs the role root. A member refuses to kill or pause itself, because it could not answer.
+        pub async fn apply(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FaultRequest>,
+        ) -> std::result::Result<tonic::Response<super::FaultResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Faults/Apply");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Faults", "Apply"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod faults_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with FaultsServer.
+    #[async_trait]
+    pub trait Faults: std::marker::Send + std::marker::Sync + 'static {
+        /// Does what `quorate node` does. The call needs the role root. A member refuses to kill or pause itself, because it could not answer.
+        async fn apply(
+            &self,
+            request: tonic::Request<super::FaultRequest>,
+        ) -> std::result::Result<tonic::Response<super::FaultResponse>, tonic::Status>;
+    }
+    /// Breaks and repairs the members of a cluster that `quorate up` runs. Other clusters answer FAILED_PRECONDITION.
+    #[derive(Debug)]
+    pub struct FaultsServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> FaultsServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for FaultsServer<T>
+    where
+        T: Faults,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Faults/Apply" => {
+                    #[allow(non_camel_case_types)]
+                    struct ApplySvc<T: Faults>(pub Arc<T>);
+                    impl<T: Faults> tonic::server::UnaryService<super::FaultRequest>
+                    for ApplySvc<T> {
+                        type Response = super::FaultResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FaultRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Faults>::apply(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ApplySvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for FaultsServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Faults";
+    impl<T> tonic::server::NamedService for FaultsServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
 /// A Redis command.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RedisCommand {

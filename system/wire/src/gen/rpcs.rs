@@ -159,6 +159,12 @@ pub enum Rpc {
     CutScan,
     /// `/quorate.v1.Cut/Decisions`
     CutDecisions,
+    /// `/quorate.v1.Monitor/Watch`
+    MonitorWatch,
+    /// `/quorate.v1.Monitor/HeatMap`
+    MonitorHeatMap,
+    /// `/quorate.v1.Faults/Apply`
+    FaultsApply,
     /// `/quorate.v1.Redis/Execute`
     RedisExecute,
     /// `/quorate.v1.Streams/Append`
@@ -221,7 +227,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 108] = [
+    pub const ALL: [Rpc; 111] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -301,6 +307,9 @@ impl Rpc {
         Rpc::CutBegin,
         Rpc::CutScan,
         Rpc::CutDecisions,
+        Rpc::MonitorWatch,
+        Rpc::MonitorHeatMap,
+        Rpc::FaultsApply,
         Rpc::RedisExecute,
         Rpc::StreamsAppend,
         Rpc::StreamsRead,
@@ -414,6 +423,9 @@ impl Rpc {
             "/quorate.v1.Cut/Begin" => Some(Rpc::CutBegin),
             "/quorate.v1.Cut/Scan" => Some(Rpc::CutScan),
             "/quorate.v1.Cut/Decisions" => Some(Rpc::CutDecisions),
+            "/quorate.v1.Monitor/Watch" => Some(Rpc::MonitorWatch),
+            "/quorate.v1.Monitor/HeatMap" => Some(Rpc::MonitorHeatMap),
+            "/quorate.v1.Faults/Apply" => Some(Rpc::FaultsApply),
             "/quorate.v1.Redis/Execute" => Some(Rpc::RedisExecute),
             "/quorate.v1.Streams/Append" => Some(Rpc::StreamsAppend),
             "/quorate.v1.Streams/Read" => Some(Rpc::StreamsRead),
@@ -529,6 +541,9 @@ impl Rpc {
             Rpc::CutBegin => "/quorate.v1.Cut/Begin",
             Rpc::CutScan => "/quorate.v1.Cut/Scan",
             Rpc::CutDecisions => "/quorate.v1.Cut/Decisions",
+            Rpc::MonitorWatch => "/quorate.v1.Monitor/Watch",
+            Rpc::MonitorHeatMap => "/quorate.v1.Monitor/HeatMap",
+            Rpc::FaultsApply => "/quorate.v1.Faults/Apply",
             Rpc::RedisExecute => "/quorate.v1.Redis/Execute",
             Rpc::StreamsAppend => "/quorate.v1.Streams/Append",
             Rpc::StreamsRead => "/quorate.v1.Streams/Read",

@@ -19,9 +19,11 @@ fn is_of_the_cluster(rpc: Rpc) -> bool {
         "/quorate.v1.Backup/",
         "/quorate.v1.Cut/",
         "/quorate.v1.Discovery/",
+        "/quorate.v1.Faults/",
         "/quorate.v1.Gossip/",
         "/quorate.v1.Ids/",
         "/quorate.v1.Keyspace/",
+        "/quorate.v1.Monitor/",
         "/quorate.v1.Placement/",
     ];
     rpc == Rpc::MaintenanceDowngrade || of.iter().any(|service| rpc.path().starts_with(service))

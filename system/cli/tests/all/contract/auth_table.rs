@@ -7,21 +7,11 @@ use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
 use quorate_client::etcd::v3electionpb::*;
 use quorate_client::etcd::v3lockpb::lock_client::LockClient;
 use quorate_client::etcd::v3lockpb::{LockRequest, UnlockRequest};
-use quorate_client::native::CutDecisionsRequest;
-use quorate_client::native::backup_client::BackupClient;
-use quorate_client::native::data_client::DataClient;
-use quorate_client::native::gossip_client::GossipClient;
 use quorate_client::native::guard_client::GuardClient;
-use quorate_client::native::keyspace_client::KeyspaceClient;
 use quorate_client::native::placement_client::PlacementClient;
 use quorate_client::native::{
-    BackupSaveRequest, DataBatchRequest, DataDeleteRequest, DataGetRequest, DataPutRequest,
-    DataScanRequest, DataTransactRequest, DataUpdateRequest, DataWatchRequest, GossipAvoidRequest,
-    GossipSuspicionRequest, GuardListRequest, GuardRemoveRequest, GuardSetRequest,
-    IdsGetLayoutRequest, IdsNextRequest, IdsSetLayoutRequest, Keys, KeyspaceAlterRequest,
-    KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest, KeyspaceListRequest,
-    KeyspaceSyncRequest, Operation, PlacementListRequest, PlacementSetRequest, data_update_request,
-    ids_client, operation_result,
+    GuardListRequest, GuardRemoveRequest, GuardSetRequest, PlacementListRequest,
+    PlacementSetRequest,
 };
 use tokio::time::timeout;
 use tonic::{Request, Status, Streaming};
@@ -66,7 +56,8 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::ConfigDelete => Takes::Rights,
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff | Rpc::ConfigWatch => Takes::Rights,
         Rpc::ConfigList | Rpc::CutBegin => Takes::User,
-        Rpc::CutScan | Rpc::CutDecisions => Takes::Rights,
+        Rpc::MonitorWatch | Rpc::MonitorHeatMap => Takes::User,
+        Rpc::CutScan | Rpc::CutDecisions | Rpc::FaultsApply => Takes::Rights,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,
@@ -109,7 +100,9 @@ pub(super) fn refusal(takes: Takes, caller: &str) -> Option<(Code, &'static str)
     }
 }
 
-async fn first<T>(stream: Result<tonic::Response<Streaming<T>>, Status>) -> Result<(), Status> {
+pub(super) async fn first<T>(
+    stream: Result<tonic::Response<Streaming<T>>, Status>,
+) -> Result<(), Status> {
     let mut stream = stream?.into_inner();
     timeout(CALL_LIMIT, stream.message()).await.expect("an answer in time").map(drop)
 }
@@ -308,117 +301,7 @@ async fn lines(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::LeaseLeaseKeepAlive => client.keep_alive(LEASE).await.map(drop),
         Rpc::LeaseLeaseTimeToLive => client.time_to_live(LEASE).await.map(drop),
         Rpc::LeaseLeaseLeases => client.leases().await.map(drop),
-        other => keyspaces(client, other).await,
-    }
-}
-
-async fn keyspaces(client: &Client, rpc: Rpc) -> Result<(), Status> {
-    let mut keyspace = KeyspaceClient::new(client.channel());
-    let mut gossip = GossipClient::new(client.channel());
-    let mut backup = BackupClient::new(client.channel());
-    let mut cut = quorate_client::native::cut_client::CutClient::new(client.channel());
-    let mut ids = ids_client::IdsClient::new(client.channel());
-    match rpc {
-        Rpc::KeyspaceCreate => {
-            let request = KeyspaceCreateRequest { name: "t".to_owned(), ..Default::default() };
-            keyspace.create(request).await.map(drop)
-        }
-        Rpc::KeyspaceAlter => {
-            let request = KeyspaceAlterRequest { name: "t".to_owned(), ..Default::default() };
-            keyspace.alter(request).await.map(drop)
-        }
-        Rpc::KeyspaceSync => {
-            let request = KeyspaceSyncRequest { name: "t".to_owned() };
-            keyspace.sync(request).await.map(drop)
-        }
-        Rpc::KeyspaceDelete => {
-            let request = KeyspaceDeleteRequest { name: "t".to_owned(), force: true };
-            keyspace.delete(request).await.map(drop)
-        }
-        Rpc::KeyspaceDescribe => keyspace
-            .describe(KeyspaceDescribeRequest { name: "default".to_owned() })
-            .await
-            .map(drop),
-        Rpc::KeyspaceList => keyspace.list(KeyspaceListRequest {}).await.map(drop),
-        Rpc::GossipSuspicion => gossip.suspicion(GossipSuspicionRequest {}).await.map(drop),
-        Rpc::GossipAvoid => gossip.avoid(GossipAvoidRequest {}).await.map(drop),
-        Rpc::IdsNext => ids.next(IdsNextRequest::default()).await.map(drop),
-        Rpc::IdsGetLayout => ids.get_layout(IdsGetLayoutRequest {}).await.map(drop),
-        Rpc::IdsSetLayout => ids.set_layout(IdsSetLayoutRequest::default()).await.map(drop),
-        Rpc::BackupSave => {
-            first(backup.save(BackupSaveRequest { keyspace: 99, cut: 0 }).await).await
-        }
-        Rpc::CutDecisions => {
-            // Any permission in the keyspace is enough for this call, and nobody has one in this keyspace.
-            cut.decisions(CutDecisionsRequest { keyspace: 999, ..Default::default() })
-                .await
-                .map(drop)
-        }
-        Rpc::CutBegin => first(cut.begin(quorate_client::native::CutBeginRequest {}).await).await,
-        Rpc::CutScan => {
-            first(cut.scan(quorate_client::native::CutScanRequest::default()).await).await
-        }
-        _ if rpc.path().starts_with("/quorate.v1.Discovery/") => {
-            crate::services::discovery::call(client, rpc).await
-        }
-        other => data(client, other).await,
-    }
-}
-
-async fn data(client: &Client, rpc: Rpc) -> Result<(), Status> {
-    let mut data = DataClient::new(client.channel());
-    let key = || "t/k".into();
-    let keys = || Some(Keys::one("t/k"));
-    match rpc {
-        Rpc::DataGet => {
-            data.get(DataGetRequest { key: key(), ..Default::default() }).await.map(drop)
-        }
-        Rpc::DataPut => {
-            data.put(DataPutRequest { key: key(), ..Default::default() }).await.map(drop)
-        }
-        Rpc::DataDelete => {
-            data.delete(DataDeleteRequest { key: key(), ..Default::default() }).await.map(drop)
-        }
-        Rpc::DataUpdate => {
-            let change = data_update_request::Change::Add(1);
-            data.update(DataUpdateRequest::new("t/k", change)).await.map(drop)
-        }
-        Rpc::DataNewOperationId => data
-            .new_operation_id(quorate_client::native::DataNewOperationIdRequest {})
-            .await
-            .map(drop),
-        Rpc::DataHistory => data
-            .history(quorate_client::native::DataHistoryRequest {
-                key: key(),
-                ..Default::default()
-            })
-            .await
-            .map(drop),
-        Rpc::DataScan => {
-            let request = DataScanRequest { keys: keys(), ..Default::default() };
-            first(data.scan(request).await).await
-        }
-        // The operations are refused, and not the batch.
-        Rpc::DataBatch => {
-            let operations = vec![Operation::put("t/k", "v")];
-            let answer = data.batch(DataBatchRequest { operations }).await?.into_inner();
-            match answer.results.into_iter().next().and_then(|result| result.kind) {
-                Some(operation_result::Kind::Failure(failure)) => {
-                    Err(Status::new(failure.code.into(), failure.message))
-                }
-                Some(_) | None => Ok(()),
-            }
-        }
-        Rpc::DataTransact => {
-            let operations = vec![Operation::get("t/k")];
-            let request = DataTransactRequest { operations, ..Default::default() };
-            data.transact(request).await.map(drop)
-        }
-        Rpc::DataWatch => {
-            let request = DataWatchRequest { keys: keys(), ..Default::default() };
-            first(data.watch(request).await).await
-        }
-        other => unreachable!("{other:?} is in none of the lists"),
+        other => super::auth_own_calls::call(client, other).await,
     }
 }
 

@@ -23,6 +23,7 @@ mod auth_certificates;
 mod auth_gateway;
 mod auth_keyspaces;
 mod auth_lines;
+mod auth_own_calls;
 mod auth_rights;
 mod auth_streams;
 mod auth_table;

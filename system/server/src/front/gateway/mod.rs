@@ -1,4 +1,4 @@
-//! The JSON gateway: every call of etcd's API as a POST under `/v3/`, and every call of Quorate's own API as a POST to the path of the
+//! The JSON gateway: every call of etcd's API as a POST under `/v3/`, and every call of both APIs as a POST to the path of the
 //! gRPC call, for instance `/quorate.v1.Data/Get`.
 //!
 //! One handler serves all calls. It knows the messages by their descriptors and converts between JSON and protobuf by
@@ -26,6 +26,7 @@ use http::{Method, Request, Response, Version};
 use http_body_util::{BodyExt, Full, Limited};
 use input::Documents;
 use prost_reflect::{MessageDescriptor, MethodDescriptor};
+use quorate_wire::etcd::rpcs::Rpc;
 use std::collections::HashMap;
 use tonic::Status;
 use transcode::{calls, framed};
@@ -57,7 +58,12 @@ pub struct Gateway {
 impl Gateway {
     /// Creates a gateway to all calls of the API.
     pub fn new(max_message_bytes: usize) -> Gateway {
-        Gateway { methods: calls(), max_message_bytes }
+        let mut methods = calls();
+        for method in Vec::from_iter(methods.values().cloned()) {
+            let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+            methods.extend(Rpc::of_path(&path).map(|rpc| (&rpc.path()[1..], method)));
+        }
+        Gateway { methods, max_message_bytes }
     }
 
     /// Most bytes of a message as JSON: base64 turns three bytes into four.
@@ -98,7 +104,9 @@ impl Gateway {
         let answer = call(made(method, &head.headers, body)).await;
         let token = answer.headers().get(quorate_wire::SESSION_METADATA).cloned();
         let mut response = if method.is_server_streaming() {
-            output::stream(method.output(), answer).await
+            let accepted = head.headers.get(http::header::ACCEPT);
+            let as_events = accepted.is_some_and(|kind| kind == output::EVENT_STREAM);
+            output::stream(method.output(), answer, as_events).await
         } else {
             output::one(service, method.output(), answer).await
         };

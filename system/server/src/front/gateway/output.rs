@@ -16,6 +16,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tonic::Status;
 
+/// The content type of server-sent events.
+pub const EVENT_STREAM: &str = "text/event-stream";
+
 /// A response with the headers of a successful call.
 fn answered(body: tonic::body::Body) -> Response<ResponseBody> {
     let mut response = Response::new(ResponseBody::plain(body));
@@ -90,10 +93,11 @@ fn take_message(buffer: &mut BytesMut) -> Option<Bytes> {
 }
 
 /// Converts the responses of a streaming call: one line `{"result":{…}}` for each, and a last line if the call ends with an
-/// error. An error before the first response is returned like that of a unary call.
+/// error. An error before the first response is returned like that of a unary call. With `as_events`, each line is the data of a server-sent event.
 pub async fn stream(
     output: MessageDescriptor,
     answer: Response<ResponseBody>,
+    as_events: bool,
 ) -> Response<ResponseBody> {
     let (head, body) = answer.into_parts();
     if let Some(Err(status)) = ending(&head.headers) {
@@ -113,7 +117,15 @@ pub async fn stream(
         }
         None => lines.ended = true,
     }
-    let mut response = answered(tonic::body::Body::new(lines));
+    let event = move |frame: Frame<Bytes>| match as_events {
+        true => frame.map_data(|line| [&b"data: "[..], &line, b"\n"].concat().into()),
+        false => frame,
+    };
+    let mut response = answered(tonic::body::Body::new(lines.map_frame(event)));
+    if as_events {
+        let kind = HeaderValue::from_static(EVENT_STREAM);
+        response.headers_mut().insert(http::header::CONTENT_TYPE, kind);
+    }
     *response.status_mut() = status;
     response
 }

@@ -1,0 +1,97 @@
+//! Serves the files of the dashboard. `npm run build` in the directory `dashboard` of the repository makes them.
+
+use super::Front;
+use super::answer::{not_found, only_get, with};
+use super::call_bodies::ResponseBody;
+use bytes::Bytes;
+use flate2::write::GzEncoder;
+use http::header::{self, HeaderValue};
+use http::{HeaderMap, Method, Request, Response, StatusCode};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::sync::OnceLock;
+
+macro_rules! file {
+    ($name:literal, $kind:literal) => {
+        ($name, $kind, include_bytes!(concat!("../../dashboard/", $name)))
+    };
+}
+
+/// The name, the content type and the content of each file.
+const FILES: [(&str, &str, &[u8]); 5] = [
+    file!("index.html", "text/html; charset=utf-8"),
+    file!("app.js", "text/javascript; charset=utf-8"),
+    file!("app.css", "text/css; charset=utf-8"),
+    file!("icon.svg", "image/svg+xml"),
+    file!("licences.txt", "text/plain; charset=utf-8"),
+];
+
+/// The entity tag and the compressed content of each file, from its first request on.
+static PREPARED: [OnceLock<(HeaderValue, Bytes)>; 5] = [const { OnceLock::new() }; 5];
+
+/// The content security policy, up to the members that the page may call.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; base-uri 'none'; form-action 'none'; \
+    frame-ancestors 'none'; require-trusted-types-for 'script'; connect-src 'self'";
+
+fn prepare(content: &[u8]) -> (HeaderValue, Bytes) {
+    let mut hasher = DefaultHasher::new();
+    content.hash(&mut hasher);
+    let tag = format!("W/\"{:x}\"", hasher.finish()).parse().expect("digits fit into a header");
+    let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
+    let compressed = encoder.write_all(content).and_then(|()| encoder.finish());
+    (tag, compressed.expect("a vector takes all bytes").into())
+}
+
+/// The origins at which the members serve clients. The page turns to them when its own member fails.
+fn origins(front: &Front) -> impl Iterator<Item = String> {
+    let urls = front.service.host.members().into_iter().flat_map(|member| member.client_urls);
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || ":/.-".contains(c);
+    let origins = urls.map(|url| url.trim_end_matches('/').to_owned());
+    origins.filter(move |url| url.starts_with("http") && url.chars().all(is_plain))
+}
+
+/// True if a web page has sent the request that is no dashboard of this cluster, and that `--cors` does not name.
+pub fn is_from_foreign_page<B>(front: &Front, request: &Request<B>) -> bool {
+    let text = |name| request.headers().get(name).map(|it| it.to_str().unwrap_or_default());
+    let Some(origin) = text(header::ORIGIN) else { return false };
+    let host = text(header::HOST).or(request.uri().authority().map(|it| it.as_str()));
+    let as_advertised = origin.replace("://localhost:", "://127.0.0.1:");
+    let is_own = origin.split_once("://").is_some_and(|(_, rest)| Some(rest) == host);
+    let is_named = origin != "*" && front.options.cors.iter().any(|named| named == origin);
+    !(is_own || is_named || origins(front).any(|it| it == origin || it == as_advertised))
+}
+
+/// Responds to a request for a path below `/dashboard`.
+pub fn answer(
+    front: &Front,
+    method: &Method,
+    path: &str,
+    asked: &HeaderMap,
+) -> Response<ResponseBody> {
+    let name = path.strip_prefix('/').filter(|name| !name.is_empty()).unwrap_or("index.html");
+    let Some(index) = FILES.iter().position(|file| file.0 == name) else { return not_found() };
+    if method != Method::GET && method != Method::HEAD {
+        return only_get();
+    }
+    let ((_, kind, content), encodings) = (FILES[index], asked.get(header::ACCEPT_ENCODING));
+    let (tag, compressed) = PREPARED[index].get_or_init(|| prepare(content));
+    let kind = HeaderValue::from_static(kind);
+    let mut response = if asked.get(header::IF_NONE_MATCH) == Some(tag) {
+        with(StatusCode::NOT_MODIFIED, kind, "")
+    } else if encodings.and_then(|it| it.to_str().ok()).is_some_and(|it| it.contains("gzip")) {
+        let mut response = with(StatusCode::OK, kind, compressed.clone());
+        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+        response
+    } else {
+        with(StatusCode::OK, kind, content)
+    };
+    let policy = origins(front).fold(POLICY.to_owned(), |policy, origin| policy + " " + &origin);
+    response.headers_mut().extend([
+        (header::CONTENT_SECURITY_POLICY, policy.parse().expect("the origins are plain")),
+        (header::ETAG, tag.clone()),
+        (header::CACHE_CONTROL, HeaderValue::from_static("no-cache")),
+        (header::VARY, HeaderValue::from_static("accept-encoding")),
+        (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+    ]);
+    response
+}
