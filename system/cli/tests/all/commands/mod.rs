@@ -15,4 +15,5 @@ mod no_mutants;
 mod serve;
 mod sim;
 mod suspicion;
+mod top;
 pub mod up;
