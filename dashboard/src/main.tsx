@@ -23,7 +23,7 @@ import { Services } from "./pages/services";
 import { Streams } from "./pages/streams";
 import { go, link, route } from "./route";
 import { stored } from "./stored";
-import { Changes, Dialog } from "./ui/change";
+import { Changes, Dialog, forgetLastChange } from "./ui/change";
 import { Badge, Button, Problem, Table } from "./ui/parts";
 
 /** The pages: the name in the URL, the key that follows `g`, the title, and the component. */
@@ -207,6 +207,7 @@ effect(() => {
 });
 addEventListener("hashchange", ({ oldURL, newURL }) => {
   if (oldURL.split("?")[0] === newURL.split("?")[0]) return;
+  forgetLastChange();
   focusMain();
   scrollTo(0, 0);
 });

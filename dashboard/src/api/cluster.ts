@@ -39,6 +39,11 @@ function accept(next: MonitorReport, known: LoadSample[], isFirst: boolean): Loa
   if (happened.length > 0) events.value = [...happened, ...events.peek()].slice(0, 50);
   lastLeader = next.leader || lastLeader;
   report.value = next;
+  // A cluster that has just started would leave most of a chart empty.
+  if (!old && next.members.every(({ status }) => (status?.uptimeSeconds ?? 0n) < 120n))
+    queueMicrotask(() => {
+      span.value = 60;
+    });
   reportError.value = undefined;
   // After a change of member the known samples stay, because they include the load of the member that has failed.
   const fresh = isFirst ? next.load.filter((sample) => sample.time >= (known.at(-1)?.time ?? 0)) : next.load;

@@ -111,8 +111,8 @@ export const t = translator({
   "{name} does not answer": "{name} 没有响应",
   "Break members and watch the cluster recover. One member always keeps running, because it serves this page.":
     "制造故障并观察集群如何恢复。始终有一个成员保持运行，用于提供本页面。",
-  "Faults need a cluster that `quorate up` has started. With authentication they need the role root.":
-    "故障注入需要由 `quorate up` 启动的集群。启用认证时还需要 root 角色。",
+  "Faults need a cluster that “quorate up” has started. With authentication they need the role root.":
+    "故障注入需要由“quorate up”启动的集群。启用认证时还需要 root 角色。",
   "What has happened": "事件记录",
   Event: "事件",
   "Nothing yet. This command puts load on the cluster:": "暂无事件。以下命令可为集群施加负载：",
@@ -134,6 +134,7 @@ export const t = translator({
   "New key": "新建键",
   "Write \\xNN for any byte.": "可用 \\xNN 表示任意字节。",
   "Edit the key": "编辑键",
+  "After an edit the key does not expire any more.": "编辑后该键将不再过期。",
   "The key {key} will be deleted.": "键 {key} 将被删除。",
   Remove: "移除",
   "Add an element": "添加元素",

@@ -23,7 +23,7 @@ function setKey(target: App, old?: ConfigEntry) {
     fields: {
       app: { label: t("App"), initial: target.app, required: true },
       key: { label: t("Key"), initial: old?.key, required: true },
-      value: { label: t("Value"), type: "lines", initial: old?.value },
+      value: { label: t("Value"), type: "lines", initial: old?.value, required: old?.secret },
       secret: { label: t("Secret"), type: "checkbox", initial: old?.secret ? "on" : "" },
       percent: { label: t("Release to this percentage first"), type: "number" },
       ...commentField(),

@@ -19,7 +19,10 @@ function MemberCard({ member, now, local }: { member: MemberReport; now: Monitor
   const runs = ({ name }: MemberReport) => !local.down.includes(name) && !local.paused.includes(name);
   const cutsOf = ({ name }: MemberReport) => local.cuts.filter((link) => link.split("->").includes(name)).length;
   const [isDown, isPaused] = [local.down.includes(member.name), local.paused.includes(member.name)];
-  const isIsolated = cutsOf(member) > 0 && cutsOf(member) === 2 * (now.members.length - 1);
+  const isAlone = (it: MemberReport) => cutsOf(it) > 0 && cutsOf(it) === 2 * (now.members.length - 1);
+  const isIsolated = isAlone(member);
+  // The command line can cut single links.
+  const hasOwnCut = cutsOf(member) > 0 && !now.members.some(isAlone);
   // The page continues at this member if its own member is the target.
   const other = now.members.filter((it) => it !== member && runs(it)).sort((a, b) => cutsOf(a) - cutsOf(b))[0];
   const button = (action: FaultAction, text: string, isFault: boolean, isPossible = true) => {
@@ -52,10 +55,7 @@ function MemberCard({ member, now, local }: { member: MemberReport; now: Monitor
         {isPaused ? button(FaultAction.RESUME, t("Resume"), false) : button(FaultAction.PAUSE, t("Pause"), true, !isDown)}
         {isDown ? button(FaultAction.RESTART, t("Restart"), false) : button(FaultAction.KILL, t("Kill"), true)}
         {isIsolated ? button(FaultAction.HEAL, t("Heal"), false) : button(FaultAction.CUT, t("Cut"), true)}
-        {!isIsolated &&
-          local.cuts.length % (2 * (now.members.length - 1)) > 0 &&
-          cutsOf(member) > 0 &&
-          button(FaultAction.HEAL, t("Heal"), false)}
+        {hasOwnCut && button(FaultAction.HEAL, t("Heal"), false)}
       </div>
     </Card>
   );
@@ -77,7 +77,7 @@ export function Faults() {
           if (!local)
             return (
               <p class="notice info">
-                {t("Faults need a cluster that `quorate up` has started. With authentication they need the role root.").replaceAll("`", "")}
+                {t("Faults need a cluster that “quorate up” has started. With authentication they need the role root.")}
               </p>
             );
           return (

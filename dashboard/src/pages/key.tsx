@@ -43,6 +43,7 @@ function edit(keyspace: KeyspaceInfo, item: Item, context: string) {
   const text = item.value.includes(13) || item.value.includes(0) ? undefined : decode(item.value);
   ask({
     title: t("Edit the key"),
+    warning: item.expiresAfterMs > 0n ? t("After an edit the key does not expire any more.") : undefined,
     fields: {
       value: {
         label: t("Value"),

@@ -1,5 +1,5 @@
 // Browses the keys of a keyspace by prefix, and follows their changes.
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { parse, prefixEnd, show } from "../api/bytes";
 import { call, stream } from "../api/connection";
 import { changeCount, useQuery, useStream } from "../api/hooks";
@@ -54,9 +54,10 @@ function Browser({ keyspace, prefix }: { keyspace: KeyspaceInfo; prefix: string 
   const { from = "", key: chosen } = route.value.parameters;
   const query = useQuery(() => list(keyspace, parse(prefix), parse(from)), [keyspace.name, prefix, from], 0);
   const folders = prefix.match(/[^/]*\/|[^/]+$/g) ?? [];
+  const nameOf = (key: Uint8Array) => key.slice(parse(prefix).lastIndexOf(SLASH) + 1);
   const row = ({ key, isFolder }: Entry) => (
     <a class={isFolder ? "folder" : "key"} href={isFolder ? folder(show(key)) : here({ key: show(key) })}>
-      <Text of={key.slice(parse(prefix).lastIndexOf(SLASH) + 1).length > 0 ? key.slice(parse(prefix).lastIndexOf(SLASH) + 1) : key} />
+      <Text of={nameOf(key).length > 0 ? nameOf(key) : key} />
     </a>
   );
   const permitted = [...new Set(keyspace.permissions.flatMap(({ permission }) => (permission ? [show(permission.key)] : [])))];
@@ -154,7 +155,12 @@ function LiveChanges({ keyspace, prefix }: { keyspace: string; prefix: string })
 export function Keys() {
   const [name, { prefix = "", key, live }] = [chosenKeyspace(), route.value.parameters];
   const query = useQuery(async () => (await call(Keyspace.method.describe, { name })).keyspace, [name], 0);
-  const keyspace = query.data;
+  const [keyspace, detail] = [query.data, useRef<HTMLDivElement>(null)];
+  useEffect(() => {
+    // The chosen key may be far from its value: below a long list, or on a narrow screen.
+    const top = detail.current?.getBoundingClientRect().top ?? 0;
+    if (key && (top < 0 || top > innerHeight / 2)) detail.current?.scrollIntoView();
+  }, [key]);
   const actions = (
     <>
       <KeyspacePicker />
@@ -175,7 +181,7 @@ export function Keys() {
           keyspace && (
             <div class="split">
               <Browser keyspace={keyspace} prefix={prefix} />
-              <div class="stack">
+              <div class="stack" ref={detail}>
                 {key && <KeyDetail key={key} keyspace={keyspace} name={parse(key)} />}
                 {live && <LiveChanges key={`${name} ${prefix}`} keyspace={name} prefix={prefix} />}
                 {!key && !live && <p class="card empty">{t("Choose a key to see its value and its history.")}</p>}

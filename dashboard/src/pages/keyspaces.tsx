@@ -113,8 +113,10 @@ function remove({ name }: KeyspaceInfo) {
   });
 }
 
+const byName = (replicas: KeyspaceReplica[]) => replicas.toSorted((a, b) => a.name.localeCompare(b.name));
+
 const replicaBadges = (replicas: KeyspaceReplica[]) =>
-  replicas.map(({ name, leads }) => (
+  byName(replicas).map(({ name, leads }) => (
     <Badge key={name} tone={leads ? "info" : "plain"}>
       {name}
       {leads && <span class="unseen">{t("Leader")}</span>}
@@ -123,7 +125,7 @@ const replicaBadges = (replicas: KeyspaceReplica[]) =>
 
 function KeyspaceRing({ keyspace }: { keyspace: KeyspaceInfo }) {
   const shards = keyspace.sharding?.shards;
-  const lanes = keyspace.replicas.map(({ member, name, leads, partitions }) => {
+  const lanes = byName(keyspace.replicas).map(({ member, name, leads, partitions }) => {
     const held = new Set(partitions);
     const groups = shards?.map(({ replicas }) => replicas.find((replica) => replica.member === member)) ?? [{ leads }];
     const parts = held.size > 0 ? Array.from({ length: 256 }, (_, n) => (held.has(n) ? { leads: false } : undefined)) : groups;
@@ -195,7 +197,7 @@ function Summary({ keyspace }: { keyspace: KeyspaceInfo }) {
         ]}
       />
       <Table
-        rows={keyspace.replicas}
+        rows={byName(keyspace.replicas)}
         columns={[
           [
             t("Member"),

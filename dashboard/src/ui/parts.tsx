@@ -59,7 +59,8 @@ export function Badge({ tone = "plain", children }: { tone?: Tone; children: Chi
 /** Bytes or text of a user, on one line and cut after `most` characters. */
 export function Text({ of, most = 300 }: { of: Uint8Array | string; most?: number }) {
   const text = show(of.slice(0, 4 * most + 4));
-  return <bdi class="mono">{text.length > most ? `${text.slice(0, most)}…` : text}</bdi>;
+  if (text === "") return null;
+  return <bdi class={text.length <= 16 ? "mono short" : "mono"}>{text.length > most ? `${text.slice(0, most)}…` : text}</bdi>;
 }
 
 export function Problem({ error }: { error?: Error }) {

@@ -25,6 +25,7 @@ use crate::data::convert::{checked_key, item, operation, result};
 use crate::data::served::{CallSession, Shown, check_level, linearizable_at};
 use crate::errors::{self, settled, unreadable};
 use crate::large::budget;
+use crate::monitor::measure;
 use crate::service::Service;
 use prost::Message;
 use quorate_causal::Access;
@@ -210,10 +211,14 @@ async fn run_all<W: Future<Output = operation_result::Kind> + Send + 'static>(
     let mut running = JoinSet::new();
     for (number, operation) in operations.into_iter().enumerate() {
         let work = run(operation);
-        running.spawn(audit::sharing_notes(async move { (number, work.await) }));
+        running.spawn(audit::sharing_notes(async move {
+            (number, measure::access_of(std::pin::pin!(work)).await)
+        }));
     }
     while let Some(ended) = running.join_next().await {
-        let (number, kind) = ended.map_err(|error| Status::internal(error.to_string()))?;
+        let (number, (kind, access)) =
+            ended.map_err(|error| Status::internal(error.to_string()))?;
+        access.into_iter().for_each(measure::Access::note);
         results[number].kind = Some(kind);
     }
     Ok(pb::DataBatchResponse { results })

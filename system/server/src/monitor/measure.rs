@@ -34,6 +34,11 @@ impl Access {
         Access { keyspace, is_write, bytes, length }
     }
 
+    /// Notes the access for the running request, when a task of that request has made it.
+    pub fn note(self) {
+        note(self.keyspace, self.key(), if self.is_write { Right::Write } else { Right::Read });
+    }
+
     pub fn key(&self) -> &[u8] {
         &self.bytes[..self.length]
     }

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use serde_json::{Value, json};
 
-use super::common::{quorate, until};
+use super::common::{base_port, quorate, until};
 use super::up::Up;
 use crate::support::http::{begin, look, post, send};
 use crate::support::*;
@@ -20,7 +20,8 @@ fn counted(report: &Value) -> [f64; 2] {
 async fn each_request_counts_once_in_every_protocol_and_kind_of_keyspace() {
     let temporary = tempfile::tempdir().unwrap();
     let run = |line: &str| quorate(temporary.path(), line);
-    let up = Up::start(temporary.path(), "--nodes 3 --consul --redis -- --redis-db=0=loose");
+    let flags = format!("--base-port {} --consul --redis -- --redis-db=0=loose", base_port());
+    let up = Up::again(temporary.path(), &flags);
     let address =
         |member: usize, name| up.file()["members"][member][name].as_str().unwrap().to_owned();
     let keyspaces = ["alone --replicas 1", "loose --kind eventual", "wide --shards 2"];
