@@ -67,8 +67,8 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Needs::Keys,
         Rpc::ConfigGet | Rpc::ConfigHistory | Rpc::ConfigDiff => Needs::Keys,
         Rpc::ConfigDelete | Rpc::ConfigWatch => Needs::Keys,
-        // Users see the apps that they may read.
-        Rpc::ConfigList => Needs::User,
+        // Users see the apps, and the keys in a heat map, that they may read.
+        Rpc::ConfigList | Rpc::MonitorHeatMap => Needs::User,
         Rpc::DiscoveryRegister | Rpc::DiscoveryDeregister => Needs::Keys,
         Rpc::DiscoveryList | Rpc::DiscoveryResolve | Rpc::DiscoveryWatch => Needs::Keys,
         Rpc::DiscoveryUpdateCheck => Needs::Keys,
@@ -79,11 +79,8 @@ pub fn needs(rpc: Rpc) -> Needs {
         // Users see the keyspaces in which they have a permission.
         Rpc::KeyspaceDescribe => Needs::User,
         Rpc::KeyspaceList | Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
-        Rpc::IdsSetLayout | Rpc::PlacementSet => Needs::Root,
+        Rpc::IdsSetLayout | Rpc::PlacementSet | Rpc::FaultsApply => Needs::Root,
         Rpc::PlacementList | Rpc::MonitorWatch => Needs::User,
-        // Users see the keys that they may read.
-        Rpc::MonitorHeatMap => Needs::User,
-        Rpc::FaultsApply => Needs::Root,
         Rpc::ClusterMemberAdd | Rpc::ClusterMemberRemove | Rpc::ClusterMemberUpdate => Needs::Root,
         Rpc::ClusterMemberList | Rpc::GossipSuspicion => Needs::User,
         Rpc::ClusterMemberPromote => Needs::Root,
