@@ -125,6 +125,10 @@ fn as_json(report: &MonitorReport) -> Result<Vec<u8>, Failure> {
     json.map_err(|status| Failure::new(ERROR, status.message()))
 }
 
+fn rate(per_second: f64) -> String {
+    format!("{per_second:.*}", usize::from(per_second > 0.0 && per_second < 10.0))
+}
+
 fn latency(micros: u32) -> String {
     match micros {
         0 => "-".to_owned(),
@@ -159,11 +163,11 @@ fn member_row(report: &MonitorReport, member: &MemberReport) -> Vec<String> {
         (None, _) => "no report",
     };
     let figures = member.status.as_ref().map_or_else(
-        || ["-"; 6].map(str::to_owned),
+        || ["-", "-", "-", "-", &format!("level {}", member.level), "-"].map(str::to_owned),
         |status| {
             [
                 member.lag.to_string(),
-                format!("{:.0}", member.requests),
+                rate(member.requests),
                 format_size(status.disk_bytes),
                 status.free_bytes.map_or("-".to_owned(), format_size),
                 status.build.clone(),
@@ -214,7 +218,7 @@ fn draw(report: &MonitorReport, load: &[LoadSample]) -> String {
         let now = of(&current).unwrap_or_default();
         let rates = Vec::from_iter(load.iter().map(|sample| of(sample).unwrap_or_default().rate));
         let (p50, p99) = (latency(now.p50_us), latency(now.p99_us));
-        vec![title.to_owned(), format!("{:.0}", now.rate), p50, p99, sparkline(&rates)]
+        vec![title.to_owned(), rate(now.rate.into()), p50, p99, sparkline(&rates)]
     };
     let requests = [
         row("reads", |sample| sample.reads),
