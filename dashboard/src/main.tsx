@@ -23,7 +23,8 @@ import { Services } from "./pages/services";
 import { Streams } from "./pages/streams";
 import { go, link, route } from "./route";
 import { stored } from "./stored";
-import { Changes, Dialog, forgetLastChange } from "./ui/change";
+import { Changes, cancelChange, Dialog, forgetLastChange, isAsking } from "./ui/change";
+import { keepFocus } from "./ui/focus";
 import { Badge, Button, Problem, Table } from "./ui/parts";
 
 /** The pages: the name in the URL, the key that follows `g`, the title, and the component. */
@@ -161,8 +162,8 @@ function App() {
         </nav>
       </header>
       <div class="content">
-        <main tabIndex={-1}>
-          {needsLogin.value ? (
+        <main tabIndex={-1} class={reportError.value && !needsLogin.value ? "stale" : undefined}>
+          {needsLogin.value && !isAsking() ? (
             <Login />
           ) : (
             <>
@@ -172,6 +173,11 @@ function App() {
           )}
         </main>
         <Changes />
+        {needsLogin.value && isAsking() && (
+          <Dialog title={t("Log in to continue the change")} onClose={cancelChange}>
+            <Login />
+          </Dialog>
+        )}
       </div>
       <footer class="preferences">
         <Connection />
@@ -206,10 +212,12 @@ effect(() => {
   document.title = `${currentPage()?.[2] ?? ""} · Quorate`;
 });
 addEventListener("hashchange", ({ oldURL, newURL }) => {
+  cancelChange();
   if (oldURL.split("?")[0] === newURL.split("?")[0]) return;
   forgetLastChange();
   focusMain();
   scrollTo(0, 0);
 });
 followCluster();
+keepFocus();
 render(<App />, document.getElementById("app") ?? document.body);

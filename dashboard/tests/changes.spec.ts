@@ -93,7 +93,7 @@ const services: Story = async ({ page, cluster, change, open, look }) => {
 
 const configuration: Story = async ({ page, cluster, change, open, look }) => {
   await open("configuration");
-  await change(button(page, "Set a key"), { App: "shop", Key: "BANNER", Value: HOSTILE, "Comment for the history": "the first banner" });
+  await change(button(page, "New app"), { App: "shop", Key: "BANNER", Value: HOSTILE, "Comment for the history": "the first banner" });
   await cluster.shell("quorate config set --app shop --secret TOKEN=hidden-word");
   await expect(row(page, "TOKEN").first()).toContainText("Secret");
   await expect(page.locator("main")).not.toContainText("hidden-word");

@@ -85,12 +85,39 @@ test("with authentication, the page shows and changes what its user may", async 
   await expect(dialog.getByLabel("Command line")).toHaveValue(/--user=ada$/);
   await button(dialog, "Apply").click();
   await expect(dialog.getByRole("alert")).toContainText("permission denied");
-  await button(dialog, "Cancel").click();
 
+  // The dialog outlasts the end of the login.
   await cluster.shell("quorate user delete ada --user root:top");
   await logIn("root", "top");
+  await button(dialog, "Apply").click();
+  await expect(page.getByText("The key does not exist.")).toBeVisible();
   await page.goto(`${cluster.url}#/keys`);
   await expect(page.getByRole("link", { name: "private/" })).toBeVisible();
   await button(page, "Log out root").click();
   await expect(button(page, "Log in")).toBeVisible();
+});
+
+test("what a shell or a text field would change is kept apart, and the focus stays in the page", async ({ page, cluster }) => {
+  await page.request.post(cluster.url.replace("/dashboard", "/v3/kv/put"), { data: { key: btoa("acct\0x"), value: btoa("1") } });
+  await cluster.shell(String.raw`quorate put ' ' blank; quorate config set $'k=a\r\nb'
+    quorate keyspace create wide --shards 2; quorate put '{中 1}a' one --keyspace wide`);
+  await page.goto(`${cluster.url}#/keys`);
+  await expect(page.getByRole("row")).toContainText(["Key", String.raw`\x20`, String.raw`acct\x00x`]);
+  await page.getByRole("link", { name: "acct" }).click();
+  const dialog = await fill(button(page, "Delete"));
+  await expect(dialog.getByLabel("Command line")).toHaveValue(/^# No command/);
+  await button(dialog, "Apply").press("Enter");
+  await expect(page.getByText("The key does not exist.")).toBeVisible();
+  await expect(page.locator("main:focus-within")).toBeVisible();
+
+  await page.goto(`${cluster.url}#/keys?keyspace=wide&key={中 1}a`);
+  await expect(card(page, "History")).toContainText("+ one");
+
+  await page.goto(`${cluster.url}#/configuration`);
+  await expect((await fill(button(page, "Edit"))).getByLabel("Value")).toHaveValue(String.raw`a\x0d\x0ab`);
+  await cluster.shell("quorate config set k=theirs");
+  await button(dialog, "Apply").click();
+  await expect(dialog.getByRole("alert")).toContainText("Nothing was changed.");
+  await page.goBack();
+  await expect(dialog).toBeHidden();
 });

@@ -16,13 +16,18 @@ export function decode(bytes: Uint8Array): string | undefined {
 export const hex = (byte: number) => byte.toString(16).padStart(2, "0");
 const escaped = (bytes: Uint8Array) => Array.from(bytes, (byte) => `\\x${hex(byte)}`).join("");
 
-/** One line of text for any bytes. Invalid bytes, control characters and characters that reorder text become `\xNN`. */
+const escapeAll = (text: string, pattern: RegExp) => text.replace(pattern, (found) => escaped(encode(found)));
+
+/** One line of text for any bytes. Invalid bytes, invisible characters and spaces at the ends become `\xNN`. */
 export function show(bytes: Uint8Array | string): string {
   const text = typeof bytes === "string" ? bytes : decode(bytes);
-  if (text !== undefined) return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|\\(?=x[0-9a-f]{2})/gu, (char) => escaped(encode(char)));
+  if (text !== undefined) return escapeAll(text, /^ | $|(?! )[\p{Cc}\p{Cf}\p{Z}\p{DI}]|\\(?=x[0-9a-f]{2})/gu);
   const ascii = Array.from(bytes as Uint8Array, (byte) => String.fromCharCode(byte)).join("");
-  return ascii.replace(/[^ -~]|\\(?=x[0-9a-f]{2})/g, (char) => `\\x${hex(char.charCodeAt(0))}`);
+  return ascii.replace(/^ | $|[^ -~]|\\(?=x[0-9a-f]{2})/g, (char) => `\\x${hex(char.charCodeAt(0))}`);
 }
+
+/** Text with its lines. Other control characters, and characters that reorder text, become `\xNN`. */
+export const showLines = (text: string) => escapeAll(text, /(?![\n\t])[\p{Cc}\p{Bidi_Control}\ufeff]/gu);
 
 /** The inverse of `show`. */
 export function parse(text: string): Uint8Array {

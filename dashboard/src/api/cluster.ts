@@ -27,6 +27,8 @@ export const nameOf = (id: bigint) => report.value?.members.find((member) => mem
 export const addressOf = (member: MemberReport) => member.clientUrls.find((url) => url.startsWith(location.protocol))?.replace(/\/$/, "");
 
 let lastLeader = 0n;
+/** The address from which the newest report has come. */
+let answeredAt = "";
 
 function accept(next: MonitorReport, known: LoadSample[], isFirst: boolean): LoadSample[] {
   const [old, time] = [report.peek(), next.current?.time ?? 0];
@@ -38,6 +40,7 @@ function accept(next: MonitorReport, known: LoadSample[], isFirst: boolean): Loa
   });
   if (happened.length > 0) events.value = [...happened, ...events.peek()].slice(0, 50);
   lastLeader = next.leader || lastLeader;
+  answeredAt = endpoint.peek();
   report.value = next;
   // A cluster that has just started would leave most of a chart empty.
   if (!old && next.members.every(({ status }) => (status?.uptimeSeconds ?? 0n) < 120n))
@@ -70,7 +73,10 @@ function nextAddress(): string {
   const members = report.peek()?.members ?? [];
   const addresses = [...members.filter((member) => member.status), ...members.filter((member) => !member.status)].map(addressOf);
   const all = [...new Set([...addresses, location.origin])].filter((address) => address !== undefined);
-  return all[(all.indexOf(endpoint.peek()) + 1) % all.length] ?? location.origin;
+  // The page may know its member under another name, such as localhost.
+  const own = members.find(({ id }) => id === report.peek()?.header?.memberId);
+  const current = answeredAt === endpoint.peek() && own ? addressOf(own) : undefined;
+  return all[(all.indexOf(current ?? endpoint.peek()) + 1) % all.length] ?? location.origin;
 }
 
 /** Keeps `report` and `load` current for as long as the page is visible. */

@@ -1,5 +1,6 @@
 // The command line that does the same as a change on the page.
-import { decode, encode, show } from "./bytes";
+import { t } from "../i18n/zh";
+import { decode, encode, showLines } from "./bytes";
 import { endpoint, user } from "./connection";
 
 export type Word = string | Uint8Array;
@@ -15,12 +16,18 @@ const escapes = (word: Word) =>
 /** Quotes a word for bash and zsh. */
 export function quote(word: Word): string {
   const text = decode(bytesOf(word));
-  if (text === undefined || show(text.replace(/[\n\\]/g, "")) !== text.replace(/[\n\\]/g, "")) return `$'${escapes(word)}'`;
+  if (text === undefined || showLines(text) !== text || text.includes("\t")) return `$'${escapes(word)}'`;
   return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
+/** Stands for the command line of a change that the command line cannot make. */
+export const noCommand = () => `# ${t("No command does the same with these values.")}`;
+
 /** A command with its flags and arguments. Flags that are undefined, false or empty are left out. */
 export function localCommand(verb: string, args: Word[], flags: Record<string, Flag | string[]> = {}): string {
+  // A shell would cut such a word at its zero byte, and the command would concern another key.
+  const hasZero = (word: unknown) => (typeof word === "string" || word instanceof Uint8Array) && bytesOf(word).includes(0);
+  if ([...args, ...Object.values(flags).flat()].some(hasZero)) return noCommand();
   const written = Object.entries(flags).flatMap(([name, values]) =>
     (Array.isArray(values) ? values : [values]).flatMap((value) => {
       if (value === undefined || value === false || value === "") return [];
@@ -39,4 +46,4 @@ export function command(verb: string, args: Word[], flags: Record<string, Flag |
 }
 
 /** A command that reads these bytes from its standard input. */
-export const piped = (input: Word, line: string) => `printf '${escapes(input)}' | ${line}`;
+export const piped = (input: Word, line: string) => (line.startsWith("#") ? line : `printf '${escapes(input)}' | ${line}`);

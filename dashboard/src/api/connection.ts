@@ -12,6 +12,7 @@ import {
 import { signal } from "@preact/signals";
 import { t } from "../i18n/zh";
 import { stored } from "../stored";
+import { encode } from "./bytes";
 
 /** The member that the page talks to. It changes when that member fails. */
 export const endpoint = signal(location.origin);
@@ -53,7 +54,8 @@ const silent = (options: Options) =>
 async function send(method: DescMethod, body: string, accept: string, options: Options): Promise<Response> {
   const headers: Record<string, string> = { accept, "content-type": "application/json" };
   if (token.peek()) headers.authorization = token.peek();
-  if (options.keyspace) headers["quorate-keyspace"] = encodeURI(options.keyspace).replace(/%7B(.*)%7D$/, "{$1}");
+  // A header takes bytes, one for each character, and no control characters.
+  if (options.keyspace) headers["quorate-keyspace"] = String.fromCharCode(...encode(options.keyspace.replace(/\p{Cc}/gu, "?")));
   const url = `${options.at ?? endpoint.peek()}/${method.parent.typeName}/${method.name}`;
   const response = await fetch(url, { method: "POST", headers, body, signal: options.signal }).catch(() => {
     throw silent(options);

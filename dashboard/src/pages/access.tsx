@@ -1,15 +1,16 @@
 // Users, roles and permissions. A user without the role root sees only its own.
 import { parse, prefixEnd, show } from "../api/bytes";
 import { report } from "../api/cluster";
-import { command } from "../api/command";
+import { command, noCommand } from "../api/command";
 import { CallError, Code, call, user as me } from "../api/connection";
 import { useQuery } from "../api/hooks";
 import { type Permission, Permission_Type as Right } from "../gen/authpb/auth_pb";
 import { Auth } from "../gen/etcdserverpb/auth_pb";
 import { Keyspace } from "../gen/quorate/v1/keyspace_pb";
 import { t } from "../i18n/zh";
+import { go, here, route } from "../route";
 import { ask } from "../ui/change";
-import { Badge, Button, Card, Loaded, Page, Table, Text } from "../ui/parts";
+import { Badge, Button, Card, Loaded, Page, Search, Table, Text } from "../ui/parts";
 
 const method = Auth.method;
 const rights = (): [string, string][] => [
@@ -18,16 +19,17 @@ const rights = (): [string, string][] => [
   ["readwrite", t("Read and write")],
 ];
 
-/** The names of a list that needs the role root, or else the caller's own. */
-const orOwn = (all: Promise<string[]>, own: string[]) =>
-  all.catch((error) => (error instanceof CallError && error.code === Code.PermissionDenied ? own : Promise.reject(error)));
+/** Each user and each role takes a call, so the page shows this many of them. */
+const SHOWN = 30;
 
-async function readAll() {
-  const names = await orOwn(
-    call(method.userList, {}).then(({ users }) => users),
-    [me.value],
-  );
-  const users = await Promise.all(names.map(async (name) => ({ name, roles: (await call(method.userGet, { name })).roles })));
+const unlessDenied = (error: unknown) =>
+  error instanceof CallError && error.code === Code.PermissionDenied ? undefined : Promise.reject(error);
+
+async function readAll(filter: string) {
+  const allUsers = (await call(method.userList, {}).catch(unlessDenied))?.users;
+  const matching = (names: string[]) => names.filter((name) => name.startsWith(filter));
+  const readUser = async (name: string) => ({ name, roles: (await call(method.userGet, { name })).roles });
+  const users = await Promise.all((allUsers ? matching(allUsers).slice(0, SHOWN) : [me.value]).map(readUser));
   const { keyspaces } = await call(Keyspace.method.list, {});
   const readRole = async (name: string) => {
     const own = (await call(method.roleGet, { role: name })).perm.map((permission) => ({ keyspace: "default", permission }));
@@ -38,11 +40,10 @@ async function readAll() {
       );
     return { name, grants: [...own, ...others] };
   };
-  const roles = await orOwn(
-    call(method.roleList, {}).then(({ roles }) => roles),
-    users[0]?.roles ?? [],
-  );
-  return { users, roles: await Promise.all(roles.map(readRole)), keyspaces: keyspaces.map(({ name }) => name) };
+  const roleNames = allUsers ? (await call(method.roleList, {})).roles : (users[0]?.roles ?? []);
+  const roles = await Promise.all(matching(roleNames).slice(0, SHOWN).map(readRole));
+  const isCut = [allUsers ?? [], roleNames].some((names) => matching(names).length > SHOWN);
+  return { users, roles, roleNames, isCut, isRoot: allUsers !== undefined, keyspaces: keyspaces.map(({ name }) => name) };
 }
 
 /** Asks for a change whose command has only names. */
@@ -61,7 +62,7 @@ function setPassword(existing?: string) {
     plan: ({ name, password }) =>
       existing
         ? { command: command("user passwd", [existing]), run: () => call(method.userChangePassword, { name: existing, password }) }
-        : { command: command("user add", [name]), run: () => call(method.userAdd, { name, password }) },
+        : { command: name.includes(":") ? noCommand() : command("user add", [name]), run: () => call(method.userAdd, { name, password }) },
   });
 }
 
@@ -126,7 +127,7 @@ function Grant({ role, keyspace, permission: { key, rangeEnd, permType } }: { ro
   );
 }
 
-function Tables({ users, roles, keyspaces }: Awaited<ReturnType<typeof readAll>>) {
+function Tables({ users, roles, roleNames, keyspaces }: Awaited<ReturnType<typeof readAll>>) {
   const lost = t("Whoever depends on it loses access.");
   const roleOf = (name: string, role: string) => (
     <div key={role} class="grant">
@@ -143,6 +144,7 @@ function Tables({ users, roles, keyspaces }: Awaited<ReturnType<typeof readAll>>
       <Card title={t("Users")} actions={<Button onClick={() => setPassword()}>{t("Add a user")}</Button>}>
         <Table
           rows={users}
+          id={(it) => it.name}
           empty={t("No users. Authentication needs a user root with the role root.")}
           columns={[
             [t("Name"), (it) => <Text of={it.name} />],
@@ -151,16 +153,7 @@ function Tables({ users, roles, keyspaces }: Awaited<ReturnType<typeof readAll>>
               t("Actions"),
               ({ name }) => (
                 <>
-                  <Button
-                    onClick={() =>
-                      grantRole(
-                        name,
-                        roles.map((role) => role.name),
-                      )
-                    }
-                  >
-                    {t("Grant a role")}
-                  </Button>
+                  <Button onClick={() => grantRole(name, roleNames)}>{t("Grant a role")}</Button>
                   <Button onClick={() => setPassword(name)}>{t("Password")}</Button>
                   <Button
                     kind="danger"
@@ -178,6 +171,7 @@ function Tables({ users, roles, keyspaces }: Awaited<ReturnType<typeof readAll>>
       <Card title={t("Roles")} actions={<Button onClick={addRole}>{t("Add a role")}</Button>}>
         <Table
           rows={roles}
+          id={(it) => it.name}
           empty={t("No roles.")}
           columns={[
             [t("Name"), (it) => <Text of={it.name} />],
@@ -235,9 +229,24 @@ function Switch() {
 }
 
 export function Access() {
+  const filter = route.value.parameters.prefix ?? "";
+  const query = useQuery(() => readAll(filter), [filter], 0);
   return (
-    <Page title={t("Users and roles")} actions={<Switch />}>
-      <Loaded query={useQuery(readAll, [], 0)}>{(all) => <Tables {...all} />}</Loaded>
+    <Page title={t("Users and roles")} actions={query.data?.isRoot && <Switch />}>
+      <Loaded query={query}>
+        {(all) => (
+          <>
+            {(all.isCut || filter) && <Search label={t("Prefix")} value={filter} onSearch={(prefix) => go(here({ prefix }))} />}
+            {all.isCut && (
+              <p class="notice info">{t("Only the first {count} names are shown. Search for the others.", { count: SHOWN })}</p>
+            )}
+            {!all.isRoot && <p class="notice info">{t("You see your own user and roles. Changes need the role root.")}</p>}
+            <fieldset class="stack" disabled={!all.isRoot}>
+              <Tables {...all} />
+            </fieldset>
+          </>
+        )}
+      </Loaded>
     </Page>
   );
 }

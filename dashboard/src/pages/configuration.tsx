@@ -1,6 +1,7 @@
 // The configuration of apps: keys, staged releases, history and rollback. Each change requires the version that the page shows.
 import { useState } from "preact/hooks";
-import { command } from "../api/command";
+import { decode, parse, show } from "../api/bytes";
+import { command, noCommand } from "../api/command";
 import { call } from "../api/connection";
 import { useQuery } from "../api/hooks";
 import { Config, type ConfigAudience, type ConfigChange, type ConfigEntry } from "../gen/quorate/v1/config_pb";
@@ -17,29 +18,31 @@ type App = { keyspace: string; app: string; version?: bigint };
 const flagsOf = ({ keyspace, app, version }: App, comment: string) => ({ app, "if-version": version, comment, keyspace });
 const commentField = () => ({ comment: { label: t("Comment for the history") } });
 
+/** Sets a key. The version 0 creates the app. */
 function setKey(target: App, old?: ConfigEntry) {
+  // A text field would drop carriage returns, so such a value is edited with escapes.
+  const isEscaped = old?.value.includes("\r");
+  const [initial, hint] = isEscaped ? [show(old?.value ?? ""), t("Write \\xNN for any byte.")] : [old?.value];
   ask({
-    title: t("Set a key"),
+    title: target.version ? t("Set a key") : t("New app"),
     fields: {
-      app: { label: t("App"), initial: target.app, required: true },
+      name: { label: t("App"), required: true, when: () => !target.version },
       key: { label: t("Key"), initial: old?.key, required: true },
-      value: { label: t("Value"), type: "lines", initial: old?.value, required: old?.secret },
+      text: { label: t("Value"), type: "lines", initial, hint, required: old?.secret },
       secret: { label: t("Secret"), type: "checkbox", initial: old?.secret ? "on" : "" },
-      percent: { label: t("Release to this percentage first"), type: "number" },
+      percent: { label: t("Release to this percentage first"), type: "number", most: 100 },
       ...commentField(),
     },
-    plan: ({ app, key, value, secret, percent, comment }) => {
-      const version = app === target.app ? target.version : undefined;
+    plan: ({ name, key, text, secret, percent, comment }) => {
+      const [app, value] = [name || target.app, isEscaped ? decode(parse(text)) : text];
+      if (value === undefined) throw new Error(t("The value is not UTF-8."));
       const stage = percent ? { percent: Number(percent) } : undefined;
-      const request = { app, entries: [{ key, value, secret: !!secret }], stage, options: { ifVersion: version, comment } };
+      const request = { app, entries: [{ key, value, secret: !!secret }], stage, options: { ifVersion: target.version, comment } };
+      const flags = { secret: !!secret, percent, ...flagsOf({ ...target, app }, comment) };
+      // The command reads a secret from its standard input, so that the secret does not stay on the screen.
+      const line = secret ? `${command("config set", [key], flags)} < secret.txt` : command("config set", [`${key}=${value}`], flags);
       return {
-        // The command reads a secret from its standard input, so that the secret does not stay on the screen.
-        command:
-          command("config set", secret ? [key] : [`${key}=${value}`], {
-            secret: !!secret,
-            percent,
-            ...flagsOf({ ...target, app, version }, comment),
-          }) + (secret ? " < secret.txt" : ""),
+        command: key.includes("=") ? noCommand() : line,
         run: () => call(Config.method.set, request, target).then(() => go(here({ app }))),
       };
     },
@@ -82,7 +85,7 @@ function Release({ target, audience }: { target: App; audience: ConfigAudience }
   const widen = () =>
     ask({
       title: t("Widen"),
-      fields: { percent: { label: t("Percentage"), type: "number", required: true }, ...commentField() },
+      fields: { percent: { label: t("Percentage"), type: "number", most: 100, required: true }, ...commentField() },
       plan: ({ percent, comment }) => ({
         command: command("config widen", [], { percent, ...flagsOf(target, comment) }),
         run: () =>
@@ -145,6 +148,7 @@ function History({ target }: { target: App }) {
         {({ versions }) => (
           <Table
             rows={versions}
+            id={(it) => it.version}
             columns={[
               [
                 t("Version"),
@@ -196,6 +200,7 @@ function OneApp({ keyspace, app }: App) {
     );
   const actions = (
     <>
+      <Button onClick={() => setKey(target)}>{t("Set a key")}</Button>
       {query.data?.entries.some((it) => it.secret) && (
         <Button onClick={() => setReveal(!reveal)}>{reveal ? t("Hide secrets") : t("Show secrets")}</Button>
       )}
@@ -212,6 +217,7 @@ function OneApp({ keyspace, app }: App) {
             {audience && <Release target={target} audience={audience} />}
             <Table
               rows={entries}
+              id={(it) => it.key}
               empty={t("The app has no keys.")}
               columns={[
                 [t("Key"), (it) => <Text of={it.key} />],
@@ -251,8 +257,8 @@ export function Configuration() {
   const actions = (
     <>
       <KeyspacePicker names={(it) => (isOneGroup(it) ? [it.name] : [])} />
-      <Button kind="primary" onClick={() => setKey({ keyspace, app: app ?? "default" })}>
-        {t("Set a key")}
+      <Button kind="primary" onClick={() => setKey({ keyspace, app: "", version: 0n })}>
+        {t("New app")}
       </Button>
     </>
   );

@@ -30,6 +30,7 @@ function put(info: KeyspaceInfo, key: Uint8Array, value: Uint8Array, old?: Item,
 export function createKey(keyspace: KeyspaceInfo, prefix: string) {
   ask({
     title: t("New key"),
+    warning: isStrong(keyspace) ? undefined : t("If the key exists, its value will be replaced."),
     fields: {
       key: { label: t("Key"), initial: prefix, required: true, hint: t("Write \\xNN for any byte.") },
       value: { label: t("Value"), type: "lines" },
@@ -39,16 +40,18 @@ export function createKey(keyspace: KeyspaceInfo, prefix: string) {
 }
 
 function edit(keyspace: KeyspaceInfo, item: Item, context: string) {
+  const old = item.collection.case === "siblings" ? (item.collection.value.values[0] ?? item.value) : item.value;
+  const expiry = item.expiresAfterMs > 0n ? t("After an edit the key does not expire any more.") : undefined;
   // A text field would change carriage returns and invalid bytes, so such a value is edited with escapes.
-  const text = item.value.includes(13) || item.value.includes(0) ? undefined : decode(item.value);
+  const text = old.includes(13) || old.includes(0) ? undefined : decode(old);
   ask({
     title: t("Edit the key"),
-    warning: item.expiresAfterMs > 0n ? t("After an edit the key does not expire any more.") : undefined,
+    warning: item.collection.case ? t("Concurrent puts have left several values. An edit replaces all of them.") : expiry,
     fields: {
       value: {
         label: t("Value"),
         type: "lines",
-        initial: text ?? show(item.value),
+        initial: text ?? show(old),
         hint: text === undefined ? t("Write \\xNN for any byte.") : undefined,
       },
     },
@@ -63,6 +66,11 @@ function remove(keyspace: string, key: Uint8Array) {
     plan: () => ({ command: command("del", [key], { keyspace }), run: () => call(Data.method.delete, { key }, { keyspace }) }),
   });
 }
+
+const SHOWN = 200;
+
+const total = (all: unknown[]) =>
+  all.length > SHOWN && <small>{t("The first {shown} of {count} are shown.", { shown: SHOWN, count: all.length })}</small>;
 
 /** A set, a hash, a flag, or the values of concurrent puts. */
 function Collection({ keyspace, item: { key, collection } }: { keyspace: string; item: Item }) {
@@ -88,14 +96,15 @@ function Collection({ keyspace, item: { key, collection } }: { keyspace: string;
       return (
         <>
           <Table
-            rows={collection.value.members.slice(0, 1000)}
+            rows={collection.value.members.slice(0, SHOWN)}
+            id={(it) => it}
             columns={[
               [t("Element"), (it) => <Text of={it} />],
               [t("Actions"), (it) => removal(() => change(it, false)), "buttons"],
             ]}
           />
           <p>
-            <Button onClick={add}>{t("Add an element")}</Button>
+            <Button onClick={add}>{t("Add an element")}</Button> {total(collection.value.members)}
           </p>
         </>
       );
@@ -108,7 +117,8 @@ function Collection({ keyspace, item: { key, collection } }: { keyspace: string;
       return (
         <>
           <Table
-            rows={collection.value.fields.slice(0, 1000)}
+            rows={collection.value.fields.slice(0, SHOWN)}
+            id={(it) => it.name}
             columns={[
               [t("Field"), (it) => <Text of={it.name} />],
               [t("Value"), (it) => <Text of={it.value} />],
@@ -118,7 +128,8 @@ function Collection({ keyspace, item: { key, collection } }: { keyspace: string;
           <p>
             <Button onClick={() => ask({ title: t("Write a field"), fields, plan: ({ name, value }) => write(parse(name), parse(value)) })}>
               {t("Write a field")}
-            </Button>
+            </Button>{" "}
+            {total(collection.value.fields)}
           </p>
         </>
       );
@@ -148,10 +159,10 @@ function Collection({ keyspace, item: { key, collection } }: { keyspace: string;
   }
 }
 
-function History({ keyspace, name }: { keyspace: string; name: Uint8Array }) {
+function History({ keyspace, name, version }: { keyspace: string; name: Uint8Array; version?: string }) {
   const [[before, setBefore], [chosen, choose]] = [useState(""), useState<string>()];
   // The eleventh change is read only for the difference of the tenth.
-  const query = useQuery(() => call(Data.method.history, { key: name, before, limit: 11 }, { keyspace }), [keyspace, before], 0);
+  const query = useQuery(() => call(Data.method.history, { key: name, before, limit: 11 }, { keyspace }), [keyspace, before, version], 0);
   return (
     <Card title={t("History")}>
       <Loaded query={query}>
@@ -194,7 +205,7 @@ function History({ keyspace, name }: { keyspace: string; name: Uint8Array }) {
 }
 
 export function KeyDetail({ keyspace, name }: { keyspace: KeyspaceInfo; name: Uint8Array }) {
-  const query = useQuery(() => call(Data.method.get, { key: name }, { keyspace: keyspace.name }), [keyspace.name], 0);
+  const query = useQuery(() => call(Data.method.get, { key: name }, { keyspace: keyspace.name }), [keyspace.name]);
   const { item, context = "" } = query.data ?? {};
   const isValue = item?.collection.case === undefined || item.collection.case === "siblings";
   const actions = item && (
@@ -206,7 +217,7 @@ export function KeyDetail({ keyspace, name }: { keyspace: KeyspaceInfo; name: Ui
     </>
   );
   // A sharded keyspace has a history only within the shard of a tag.
-  const tag = keyspace.sharding ? /^\{[\w.:-]+\}/.exec(show(name))?.[0] : "";
+  const tag = keyspace.sharding ? /^\{[^}\p{Cc}]*\}/u.exec(decode(name.slice(0, name.indexOf("}".charCodeAt(0)) + 1)) ?? "")?.[0] : "";
   return (
     <>
       <Card title={<Text of={name} most={2000} />} actions={actions}>
@@ -229,7 +240,7 @@ export function KeyDetail({ keyspace, name }: { keyspace: KeyspaceInfo; name: Ui
           }
         </Loaded>
       </Card>
-      {isStrong(keyspace) && tag !== undefined && <History keyspace={keyspace.name + tag} name={name} />}
+      {isStrong(keyspace) && tag !== undefined && <History keyspace={keyspace.name + tag} name={name} version={item?.version} />}
     </>
   );
 }

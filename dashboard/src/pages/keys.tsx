@@ -52,7 +52,7 @@ const folder = (prefix: string) => here({ prefix, from: undefined });
 
 function Browser({ keyspace, prefix }: { keyspace: KeyspaceInfo; prefix: string }) {
   const { from = "", key: chosen } = route.value.parameters;
-  const query = useQuery(() => list(keyspace, parse(prefix), parse(from)), [keyspace.name, prefix, from], 0);
+  const query = useQuery(() => list(keyspace, parse(prefix), parse(from)), [keyspace.name, prefix, from], 15_000);
   const folders = prefix.match(/[^/]*\/|[^/]+$/g) ?? [];
   const nameOf = (key: Uint8Array) => key.slice(parse(prefix).lastIndexOf(SLASH) + 1);
   const row = ({ key, isFolder }: Entry) => (
@@ -77,6 +77,7 @@ function Browser({ keyspace, prefix }: { keyspace: KeyspaceInfo; prefix: string 
           <>
             <Table
               rows={entries}
+              id={(it) => it.key}
               columns={[[t("Key"), row]]}
               isChosen={(it) => !it.isFolder && show(it.key) === chosen}
               empty={t("No keys begin with this prefix.")}
@@ -183,7 +184,7 @@ export function Keys() {
               <Browser keyspace={keyspace} prefix={prefix} />
               <div class="stack" ref={detail}>
                 {key && <KeyDetail key={key} keyspace={keyspace} name={parse(key)} />}
-                {live && <LiveChanges key={`${name} ${prefix}`} keyspace={name} prefix={prefix} />}
+                {live && isStrong(keyspace) && <LiveChanges key={`${name} ${prefix}`} keyspace={name} prefix={prefix} />}
                 {!key && !live && <p class="card empty">{t("Choose a key to see its value and its history.")}</p>}
               </div>
             </div>

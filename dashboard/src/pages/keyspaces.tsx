@@ -1,5 +1,5 @@
 // The list of keyspaces, and one keyspace with its ring, its shards and its limits.
-import { command } from "../api/command";
+import { command, noCommand } from "../api/command";
 import { call } from "../api/connection";
 import { useQuery } from "../api/hooks";
 import { Conflicts, Keyspace, type KeyspaceInfo, KeyspaceKind, type KeyspaceReplica, type Sharding } from "../gen/quorate/v1/keyspace_pb";
@@ -38,6 +38,7 @@ function settingFields(kind: (values: Record<string, string>) => string | undefi
   const field = (name: Setting, label: string, only?: string[]): Field => ({
     label,
     type: "number",
+    most: name.startsWith("max") ? undefined : 1000,
     initial: String(keyspace?.settings?.[name] || ""),
     when: (values) => !only || only.includes(kind(values) ?? ""),
   });
@@ -58,7 +59,7 @@ function settingFields(kind: (values: Record<string, string>) => string | undefi
 /** The settings that differ from those of a keyspace, as fields of a request and as flags. An emptied field means 0. */
 function changedSettings(values: Record<Setting, string>, keyspace?: KeyspaceInfo) {
   const isChanged = (name: Setting) => BigInt(values[name]) !== BigInt(keyspace?.settings?.[name] ?? 0);
-  const counts = COUNTS.filter(isChanged).map((name) => [name, Math.min(Number(values[name]), 2 ** 32 - 1)] as const);
+  const counts = COUNTS.filter(isChanged).map((name) => [name, Number(values[name])] as const);
   const all = [...counts, ...LIMITS.filter(isChanged).map((name) => [name, BigInt(values[name])] as const)];
   const flags = all.map(([name, value]) => [name.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`), value] as const);
   return { settings: Object.fromEntries(all), flags: Object.fromEntries(flags) };
@@ -96,7 +97,8 @@ function alter(keyspace: KeyspaceInfo) {
     fields: settingFields(() => kindOf(keyspace), keyspace),
     plan: (values) => {
       const { settings, flags } = changedSettings(values, keyspace);
-      return { command: command("keyspace alter", [name], flags), run: () => call(Keyspace.method.alter, { name, ...settings }) };
+      const line = Object.keys(flags).length > 0 ? command("keyspace alter", [name], flags) : noCommand();
+      return { command: line, run: () => call(Keyspace.method.alter, { name, ...settings }) };
     },
   });
 }
@@ -132,7 +134,11 @@ function KeyspaceRing({ keyspace }: { keyspace: KeyspaceInfo }) {
     return { name, parts: keyspace.kind === KeyspaceKind.EVENTUAL && held.size === 0 ? [] : parts };
   });
   const partitioned = keyspace.kind === KeyspaceKind.EVENTUAL;
-  const [figure, unit] = shards ? [shards.length, t("shards")] : partitioned ? [256, t("partitions")] : [lanes.length, t("replicas")];
+  const [figure, unit] = shards
+    ? [shards.length, shards.length === 1 ? t("shard") : t("shards")]
+    : partitioned
+      ? [256, t("partitions")]
+      : [lanes.length, lanes.length === 1 ? t("replica") : t("replicas")];
   return <Ring lanes={lanes} figure={figure} unit={unit} />;
 }
 
@@ -271,6 +277,7 @@ function AllKeyspaces() {
           <div class="card">
             <Table
               rows={keyspaces}
+              id={(it) => it.id}
               empty={t("You have no permission in any keyspace.")}
               columns={[
                 [t("Name"), ({ name }) => <a href={link("keyspaces", { name })}>{name}</a>],

@@ -79,6 +79,7 @@ function Guards({ keyspace }: { keyspace: string }) {
         {({ guards }) => (
           <Table
             rows={guards}
+            id={(it) => it.prefix}
             empty={t("No guards. A guarded key takes writes only with the token of its lock.")}
             columns={[
               [t("Prefix"), (it) => <Text of={it.prefix} />],
@@ -160,6 +161,7 @@ export function Leases() {
             >
               <Table
                 rows={leases}
+                id={(it) => it.ID}
                 empty={t("No leases.")}
                 columns={[
                   [t("Lease"), (it) => <code>{hexId(it.ID)}</code>],

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { report } from "../api/cluster";
 import { call, needsLogin, token, user } from "../api/connection";
 import { asError } from "../api/hooks";
@@ -14,6 +14,8 @@ export function logOut() {
 
 export function Login() {
   const [error, setError] = useState<Error>();
+  const first = useRef<HTMLInputElement>(null);
+  useEffect(() => first.current?.focus(), []);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -29,10 +31,14 @@ export function Login() {
   return (
     <form class="card login" onSubmit={submit}>
       <h1>{t("Log in")}</h1>
-      {token.value && <p class="muted">{t("Your login has expired.")}</p>}
+      {token.value && (
+        <p class="muted">
+          {t("Your token is no longer valid. Tokens expire, and every change of users or roles ends all JSON Web Tokens.")}
+        </p>
+      )}
       <label class="field">
         {t("User")}
-        <input type="text" name="name" autocomplete="username" defaultValue={user.value} required />
+        <input ref={first} type="text" name="name" autocomplete="username" defaultValue={user.value} required />
       </label>
       <label class="field">
         {t("Password")}

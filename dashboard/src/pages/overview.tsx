@@ -93,6 +93,9 @@ export function Role({ member }: { member: MemberReport }) {
 }
 
 export function Health({ member }: { member: MemberReport }) {
+  const has = (kind: Kind) => report.value?.alarms.some((alarm) => alarm.kind === kind && alarm.member === member.id);
+  if (has(Kind.DISK_HANGS)) return <Badge tone="bad">{t("Disk hangs")}</Badge>;
+  if (has(Kind.CORRUPT)) return <Badge tone="bad">{t("Corrupt")}</Badge>;
   if (member.status?.leader === 0n) return <Badge tone="warn">{t("Knows no leader")}</Badge>;
   if (member.status) return <Badge tone="good">{t("Healthy")}</Badge>;
   if (member.state === MemberState.DEAD) return <Badge tone="bad">{t("Dead")}</Badge>;
@@ -116,6 +119,7 @@ function Members({ now }: { now: MonitorReport }) {
   return (
     <Table
       rows={now.members}
+      id={(it) => it.id}
       columns={[
         [
           t("Member"),
@@ -164,6 +168,9 @@ export function SpanChoice() {
 
 export function LoadCharts() {
   const times = load.value.map(({ time }) => time);
+  // No member knows the load of the time before it started.
+  const uptime = Math.max(...(report.value?.members ?? []).map(({ status }) => Number(status?.uptimeSeconds ?? 0)));
+  const known = (time: number, rate?: number) => rate || (time >= (report.value?.current?.time ?? 0) - uptime ? 0 : undefined);
   const leaders = events.value.filter(({ kind }) => kind === "leads");
   const marks = leaders.map(({ time, name }) => ({ time, text: t("{name} leads", { name }) }));
   const line = (name: string, color: number, read: (sample: LoadSample) => number | undefined, dash?: string) => ({
@@ -175,8 +182,8 @@ export function LoadCharts() {
   const [reads, writes] = [t("Reads"), t("Writes")];
   const rates = [
     line(t("Failures"), 6, (it) => it.failures || undefined, "1 4"),
-    line(reads, 0, (it) => it.reads?.rate),
-    line(writes, 1, (it) => it.writes?.rate),
+    line(reads, 0, (it) => known(it.time, it.reads?.rate)),
+    line(writes, 1, (it) => known(it.time, it.writes?.rate)),
   ];
   const latencies = [
     line(`${reads} p50`, 0, (it) => it.reads?.p50Us || undefined),

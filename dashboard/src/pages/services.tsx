@@ -35,7 +35,7 @@ function register(initial?: string) {
     fields: {
       service: { label: t("Service"), initial, required: true },
       address: { label: t("Address"), hint: t("Empty means the address of the member.") },
-      port: { label: t("Port"), type: "number" },
+      port: { label: t("Port"), type: "number", most: 65_535 },
       tags: { label: t("Tags, separated by spaces") },
       check: { label: t("Health check"), hint: "http://HOST:PORT/PATH, tcp://HOST:PORT, grpc://HOST:PORT" },
     },
@@ -80,6 +80,7 @@ function Instances({ service }: { service: string }) {
         {(rows) => (
           <Table
             rows={rows}
+            id={(it) => [it.node, it.id]}
             empty={t("No instances.")}
             columns={[
               [t("Instance"), (it) => <Text of={it.id} />],

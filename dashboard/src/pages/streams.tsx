@@ -148,6 +148,7 @@ function Groups({ keyspace }: { keyspace: string }) {
           <>
             <Table
               rows={groups}
+              id={(it) => it.group}
               empty={t("No consumer groups.")}
               columns={[
                 [t("Name"), (it) => <Text of={it.group} />],

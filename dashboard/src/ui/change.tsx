@@ -15,6 +15,8 @@ export type Field<Name extends string = string> = {
   type?: "number" | "password" | "checkbox" | "lines";
   options?: [value: string, text: string][];
   required?: boolean;
+  /** The greatest number. */
+  most?: number;
   hint?: string;
   when?: (values: Values<Name>) => boolean;
 };
@@ -137,8 +139,11 @@ function ChangeForm({ change }: { change: Change<string> }) {
   const values = Object.fromEntries(fields.map((entry) => [entry[0], shown.includes(entry) ? (typed[entry[0]] ?? "") : ""]));
   let plan: Plan | Error;
   try {
-    const wrong = shown.find(([name, field]) => field.type === "number" && !/^\d{0,18}$/.test(values[name] ?? ""));
-    if (wrong) throw new Error(t("{field}: expected a whole number of at most 18 digits.", { field: wrong[1].label }));
+    for (const [name, { type, label, most = Number.MAX_SAFE_INTEGER }] of shown) {
+      const value = values[name] ?? "";
+      if (type !== "number" || (/^\d*$/.test(value) && Number(value) <= most)) continue;
+      throw new Error(t("{field} is {value}: expected a whole number up to {most}.", { field: label, value, most }));
+    }
     plan = change.plan(values);
   } catch (thrown) {
     plan = asError(thrown);
@@ -182,6 +187,12 @@ function ChangeForm({ change }: { change: Change<string> }) {
       </form>
     </Dialog>
   );
+}
+
+export const isAsking = () => pending.value !== undefined;
+
+export function cancelChange() {
+  pending.value = undefined;
 }
 
 export function forgetLastChange() {

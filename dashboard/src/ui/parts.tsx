@@ -84,10 +84,17 @@ export function Loaded<T>({ query, children }: { query: Query<T>; children: (dat
 
 /** A column: its heading, its cell, and its style. */
 export type Column<Row> = [string, (row: Row) => Children, ("number" | "buttons")?];
-type TableProps<Row> = { rows: Row[]; columns: Column<Row>[]; empty?: Children; isChosen?: (row: Row) => boolean };
+type TableProps<Row> = {
+  rows: Row[];
+  columns: Column<Row>[];
+  empty?: Children;
+  isChosen?: (row: Row) => boolean;
+  /** Identifies a row, so that the focus never moves to the button of another row. */
+  id?: (row: Row) => unknown;
+};
 
 /** A table. On a narrow screen each row of a wide table becomes a list of labelled values. */
-export function Table<Row>({ rows, columns, empty, isChosen }: TableProps<Row>) {
+export function Table<Row>({ rows, columns, empty, isChosen, id }: TableProps<Row>) {
   if (rows.length === 0) return <p class="empty">{empty}</p>;
   return (
     <table class={columns.length > 3 ? "wide" : undefined}>
@@ -102,7 +109,7 @@ export function Table<Row>({ rows, columns, empty, isChosen }: TableProps<Row>) 
       </thead>
       <tbody>
         {rows.map((row, index) => (
-          <tr key={index} class={isChosen?.(row) ? "chosen" : undefined}>
+          <tr key={id ? String(id(row)) : index} class={isChosen?.(row) ? "chosen" : undefined}>
             {columns.map(([heading, cell, style]) => (
               <td key={heading} class={style} data-label={heading}>
                 <div>{cell(row)}</div>
@@ -161,13 +168,17 @@ export function Bar({ value, of, children }: { value: number | bigint; of: numbe
 
 /** A search field that reports its text on Enter. The key `/` moves the focus to it. */
 export function Search({ label, value, onSearch }: { label: string; value: string; onSearch: (text: string) => void }) {
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (input.current) input.current.value = value;
+  }, [value]);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
-    onSearch(String(new FormData(event.currentTarget as HTMLFormElement).get("text")));
+    onSearch(input.current?.value ?? "");
   };
   return (
-    <form class="search" onSubmit={submit} key={value}>
-      <input type="search" name="text" class="mono" aria-label={label} placeholder={label} defaultValue={value} spellcheck={false} />
+    <form class="search" onSubmit={submit}>
+      <input type="search" class="mono" aria-label={label} placeholder={label} ref={input} spellcheck={false} />
       <button type="submit">{t("Show")}</button>
     </form>
   );

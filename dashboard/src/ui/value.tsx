@@ -1,7 +1,7 @@
 // A value as text, JSON or hexadecimal digits, and the difference between two values.
 import { diffLines } from "diff";
 import { useMemo, useState } from "preact/hooks";
-import { decode, hex, show } from "../api/bytes";
+import { decode, hex, show, showLines } from "../api/bytes";
 import { t } from "../i18n/zh";
 import { size } from "./format";
 import { Button, Choice } from "./parts";
@@ -37,8 +37,6 @@ function hexDump(bytes: Uint8Array): string {
   return Array.from({ length: Math.ceil(bytes.length / 8) }, line).join("\n");
 }
 
-const lines = (text: string) => text.replace(/[^\n\t]+/g, (part) => show(part));
-
 export function Value({ bytes }: { bytes: Uint8Array }) {
   const [text, json] = useMemo(() => [decode(bytes), indentJson(decode(bytes))], [bytes]);
   const [[chosen, choose], [isWhole, setWhole]] = [useState<string>(), useState(false)];
@@ -47,7 +45,7 @@ export function Value({ bytes }: { bytes: Uint8Array }) {
   const most = isWhole ? undefined : SHOWN_BYTES;
   const shown = () => {
     if (form === "hex") return hexDump(bytes.subarray(0, most));
-    return text === undefined ? show(bytes.subarray(0, most)) : lines((form === "json" && json ? json : text).slice(0, most));
+    return text === undefined ? show(bytes.subarray(0, most)) : showLines((form === "json" && json ? json : text).slice(0, most));
   };
   const forms: [string, string][] = [
     ["text", t("Text")],
@@ -68,12 +66,12 @@ export function Value({ bytes }: { bytes: Uint8Array }) {
   );
 }
 
-/** The lines that differ between two values, with up to three lines around them. */
+/** The lines that differ between two values, with up to three lines around them. Long lines and long runs lose their middle. */
 export function Difference({ before, after }: { before: Uint8Array; after: Uint8Array }) {
   const parts = useMemo(() => {
     const readable = (bytes: Uint8Array) => {
       const text = decode(bytes);
-      return bytes.length === 0 ? "" : `${text === undefined ? hexDump(bytes) : lines(indentJson(text) ?? text)}\n`;
+      return bytes.length === 0 ? "" : `${text === undefined ? hexDump(bytes) : showLines(indentJson(text) ?? text)}\n`;
     };
     return diffLines(readable(before), readable(after), { timeout: 1000 });
   }, [before, after]);
@@ -82,8 +80,10 @@ export function Difference({ before, after }: { before: Uint8Array; after: Uint8
     <pre class="value">
       {parts.map(({ added, removed, value }, index) => {
         const all = value.slice(0, -1).split("\n");
-        const kept = added || removed || all.length < 8 ? all : [...all.slice(0, 3), "…", ...all.slice(-3)];
-        const text = kept.map((line) => `${added ? "+" : removed ? "-" : " "} ${line}\n`).join("");
+        const ends = added || removed ? 100 : 3;
+        const kept = all.length < 2 * ends + 2 ? all : [...all.slice(0, ends), "…", ...all.slice(-ends)];
+        const cut = (line: string) => (line.length > 1000 ? `${line.slice(0, 500)} … ${line.slice(-500)}` : line);
+        const text = kept.map((line) => `${added ? "+" : removed ? "-" : " "} ${cut(line)}\n`).join("");
         if (added)
           return (
             <ins key={index} class="info">

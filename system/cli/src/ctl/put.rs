@@ -54,7 +54,7 @@ pub struct Arguments {
     #[arg(long, conflicts_with_all = ["prev_kv", "ignore_value", "ignore_lease", "lease", "write", "read", "context"])]
     if_absent: bool,
     /// Write only if the key has this version, as `history` and the dashboard show it
-    #[arg(long, value_name = "VERSION", conflicts_with_all = ["if_value", "if_absent", "prev_kv", "ignore_value", "ignore_lease", "write", "read", "context"])]
+    #[arg(long, value_name = "VERSION", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["if_value", "if_absent", "prev_kv", "ignore_value", "ignore_lease", "write", "read", "context"])]
     if_version: Option<String>,
     #[command(flatten)]
     terms: Terms,

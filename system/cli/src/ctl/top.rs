@@ -48,14 +48,15 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     }
     let is_screen = std::io::stdout().is_terminal();
     let count = arguments.count.unwrap_or(if is_screen { u64::MAX } else { 1 });
-    let mut screen = Screen { load: BTreeMap::new(), shown: 0, is_screen };
     let (client, endpoints) = (global.client_with_timeout(None)?, global.endpoints()?);
-    for (attempt, endpoint) in (1..).zip(endpoints.iter().cycle()) {
-        let Err(why) = screen.follow(&client.only(endpoint)?, &mut output, count).await? else {
+    let mut screen = Screen { load: BTreeMap::new(), shown: 0, is_screen, endpoints };
+    for attempt in 0.. {
+        let endpoint = screen.endpoints[attempt % screen.endpoints.len()].clone();
+        let Err(why) = screen.follow(&client.only(&endpoint)?, &mut output, count).await? else {
             break;
         };
-        if screen.shown == 0 && attempt >= endpoints.len() {
-            return Err(Failure::new(ERROR, format!("no report from {endpoint}: {why}")));
+        if screen.shown == 0 && attempt + 1 == screen.endpoints.len() {
+            return Err(why);
         }
         if screen.shown > 0 {
             // On a screen the line is written over itself.
@@ -71,6 +72,15 @@ struct Screen {
     load: BTreeMap<u32, LoadSample>,
     shown: u64,
     is_screen: bool,
+    /// The endpoints of the command line, and then those that the reports have named.
+    endpoints: Vec<String>,
+}
+
+/// Replaces the picture on the screen. What does not fit is cut off, so that the picture does not scroll.
+fn on_screen(picture: &str) -> String {
+    let rows = rustix::termios::tcgetwinsize(std::io::stdout()).map_or(0, |size| size.ws_row);
+    let lines = picture.lines().take(if rows > 1 { usize::from(rows) - 1 } else { usize::MAX });
+    format!("\x1b[H\x1b[J\x1b[?7l{}\x1b[?7h", Vec::from_iter(lines).join("\n"))
 }
 
 impl Screen {
@@ -80,25 +90,40 @@ impl Screen {
         client: &Client,
         output: &mut Output,
         count: u64,
-    ) -> Result<Result<(), String>, Failure> {
+    ) -> Result<Result<(), Failure>, Failure> {
+        let endpoint = &client.options().endpoints[0];
+        let silent =
+            |why| Ok(Err(Failure::new(ERROR, format!("no report from {endpoint}: {why}"))));
         let request = MonitorWatchRequest { span_seconds: SECONDS as u32, step_seconds: 1 };
         let mut reports = match tokio::time::timeout(PATIENCE, client.monitor_watch(request)).await
         {
             Ok(Ok(reports)) => reports,
             Ok(Err(error)) => {
                 return match error.code() {
-                    Some(Code::Unimplemented) => Ok(Err("it needs a newer Quorate".to_owned())),
-                    Some(Code::Unavailable) | None => Ok(Err(error.to_string())),
+                    Some(Code::Unimplemented) => silent("it needs a newer Quorate"),
+                    Some(Code::Unavailable) | None => Ok(Err(error.into())),
                     Some(_) => Err(error.into()),
                 };
             }
-            Err(_) => return Ok(Err("it does not answer".to_owned())),
+            Err(_) => return silent("it does not answer"),
         };
         while self.shown < count {
             let Ok(Ok(Some(report))) = tokio::time::timeout(PATIENCE, reports.message()).await
             else {
-                return Ok(Err("its reports have ended".to_owned()));
+                return silent("its reports have ended");
             };
+            let others = report
+                .members
+                .iter()
+                .filter(|it| it.id != report.header.unwrap_or_default().member_id);
+            for url in others.filter_map(|member| member.client_urls.first()) {
+                // A password or a token must not go from TLS to a connection without it.
+                let is_safe = url.starts_with("https://")
+                    || !(endpoint.starts_with("https://") || client.options().tls.is_some());
+                if is_safe && !self.endpoints.contains(url) && client.only(url).is_ok() {
+                    self.endpoints.push(url.clone());
+                }
+            }
             self.load.extend(report.load.iter().map(|sample| (sample.time, *sample)));
             while self.load.len() > SECONDS {
                 self.load.pop_first();
@@ -106,10 +131,7 @@ impl Screen {
             let load = Vec::from_iter(self.load.values().copied());
             match output.format {
                 Format::Json => output.line(as_json(&report)?),
-                // Lines that are too long for the screen are cut off, so that the picture does not scroll.
-                _ if self.is_screen => {
-                    output.line(format!("\x1b[H\x1b[J\x1b[?7l{}\x1b[?7h", draw(&report, &load)));
-                }
+                _ if self.is_screen => output.line(on_screen(&draw(&report, &load))),
                 _ => output.line(draw(&report, &load)),
             }
             output.flush()?;
@@ -155,7 +177,10 @@ fn member_row(report: &MonitorReport, member: &MemberReport) -> Vec<String> {
         true => "learner",
         false => "follower",
     };
+    let has = |kind| report.alarms.iter().any(|it| it.kind() == kind && it.member == member.id);
     let health = match (&member.status, member.state()) {
+        _ if has(Kind::DiskHangs) => "disk hangs",
+        _ if has(Kind::Corrupt) => "corrupt",
         (Some(status), _) if status.leader == 0 => "no leader",
         (Some(_), _) => "healthy",
         (None, MemberState::Dead) => "dead",

@@ -134,6 +134,9 @@ fn alarms(
     let builds = BTreeSet::from_iter(members.iter().flat_map(|it| &it.status).map(|it| &it.build));
     let is_mixed = builds.len() > 1 || members.iter().any(|it| it.level != quorate_host::LEVEL);
     all.extend(is_mixed.then(|| alarm(Kind::MixedBuilds, 0)));
+    if all.iter().any(|alarm| alarm.kind() == Kind::NoSpace) {
+        all.retain(|alarm| alarm.kind() != Kind::LowSpace);
+    }
     all.sort_by(|a, b| (a.kind, a.member, &a.keyspace).cmp(&(b.kind, b.member, &b.keyspace)));
     all.dedup();
     all
@@ -156,6 +159,10 @@ mod tests {
         let late = member(2, None, MemberState::Alive);
         assert_eq!(alarms(&[member(1, Some(well.clone()), MemberState::Alive), late], 1, &[]), []);
 
+        let near = pb::MemberStatus { used_bytes: 81, ..well.clone() };
+        let found = alarms(&[member(1, Some(near), MemberState::Alive)], 1, &[]);
+        assert_eq!(found, [alarm(Kind::LowSpace, 1)]);
+
         let full = pb::MemberStatus { alarms: vec![alarm(Kind::NoSpace, 1)], ..well };
         let near = pb::MemberStatus { used_bytes: 81, ..full.clone() };
         let members = [
@@ -170,7 +177,6 @@ mod tests {
             alarm(Kind::NoSpace, 1),
             alarm(Kind::MemberSilent, 3),
             alarm(Kind::Lagging, 2),
-            alarm(Kind::LowSpace, 1),
             alarm(Kind::MixedBuilds, 0),
         ];
         assert_eq!(found, expected);
