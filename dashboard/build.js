@@ -17,3 +17,9 @@ const notices = Object.entries(packages)
     return `== ${path.replace("node_modules/", "")} ${version}: ${license} ==\n\n${text}`;
   });
 writeFileSync(`${out}/licences.txt`, `The dashboard contains these packages.\n\n${notices.join("\n")}`);
+
+// The viewer that every page of the laboratory carries in itself.
+const banner = {
+  js: "/*! Built from dashboard/src/lab. Contains Preact and Preact Signals, MIT licence, (c) Jason Miller and the Preact Team. */",
+};
+await build({ ...common, entryPoints: ["src/lab/viewer.tsx"], outdir: "../lab/hunt/src/page", format: "iife", banner });

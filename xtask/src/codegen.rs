@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 /// The compiled `.proto` files, relative to the proto directory. Their imports are included.
-const ROOTS: [&str; 23] = [
+const ROOTS: [&str; 24] = [
     "mvccpb/kv.proto",
     "authpb/auth.proto",
     "etcdserverpb/kv.proto",
@@ -33,6 +33,7 @@ const ROOTS: [&str; 23] = [
     "quorate/v1/placement.proto",
     "quorate/v1/gossip.proto",
     "quorate/v1/ids.proto",
+    "quorate/v1/laboratory.proto",
     "quorate/v1/backup.proto",
     "quorate/v1/cut.proto",
     "quorate/v1/monitor.proto",

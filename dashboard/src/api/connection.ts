@@ -78,6 +78,16 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   return decode<O>(method.output, await response.json());
 }
 
+/** Makes a call with several requests and one response. */
+export async function upload<I extends DescMessage, O extends DescMessage>(
+  method: Method<I, O>,
+  requests: MessageInitShape<I>[],
+  options: Options = {},
+): Promise<MessageShape<O>> {
+  const body = requests.map((request) => toJsonString(method.input, create(method.input, request))).join("\n");
+  return decode<O>(method.output, await (await send(method, body, "application/json", options)).json());
+}
+
 /** Makes a call whose responses arrive as server-sent events. The browser's EventSource is of no use here, because it cannot send a token. */
 export async function* stream<I extends DescMessage, O extends DescMessage>(
   method: Method<I, O>,

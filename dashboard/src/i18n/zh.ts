@@ -1,7 +1,8 @@
 // The Chinese phrases of the dashboard. A language model wrote them.
 import { translator } from ".";
 
-export const t = translator({
+// The annotation lets the bundler leave this table out of the laboratory's viewer.
+export const t = /* @__PURE__ */ translator({
   "No command does the same with these values.": "对于这些值，没有等效的命令。",
   "{address} does not answer.": "{address} 没有响应。",
   Overview: "概览",

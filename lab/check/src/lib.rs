@@ -40,6 +40,7 @@ pub mod converge;
 pub mod counter;
 mod graph;
 pub mod history;
+mod json;
 pub mod kafka;
 pub mod limits;
 pub mod linear;

@@ -101,6 +101,13 @@ impl Report {
     pub fn new(verdict: Verdict) -> Report {
         Report { verdict, figures: Vec::new(), page: None }
     }
+
+    /// The JSON that the page draws, for programs that draw their own picture. Its form may change between releases.
+    pub fn picture(&self) -> Option<&str> {
+        let (_, rest) =
+            self.page.as_ref()?.split_once(r#"<script type="application/json" id="picture">"#)?;
+        Some(rest.split_once("</script>")?.0)
+    }
 }
 
 /// A history that cannot be parsed, or that a checker cannot use.

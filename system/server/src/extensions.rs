@@ -2,6 +2,7 @@
 
 use crate::{ConsulOptions, DiscoveryOptions, LocalCluster};
 use quorate_store::MemberPlaceChange;
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// The options of a member besides its [`Config`](crate::Config). Begin with the default and change fields: later releases add more.
@@ -22,6 +23,8 @@ pub struct Extensions {
     pub discovery: DiscoveryOptions,
     /// The options of Consul's HTTP API.
     pub consul: ConsulOptions,
+    /// The `quorate` binary that runs the calls of `quorate.v1.Laboratory`. Without one, these calls fail.
+    pub laboratory: Option<PathBuf>,
     /// Whether the member serves the web page `/dashboard`.
     pub dashboard: bool,
     /// The local cluster whose members `quorate.v1.Faults` may break.
@@ -38,6 +41,7 @@ impl Default for Extensions {
             redis_databases: Vec::new(),
             discovery: DiscoveryOptions::default(),
             consul: ConsulOptions::default(),
+            laboratory: None,
             dashboard: true,
             local_cluster: None,
         }

@@ -35,6 +35,7 @@ mod extensions;
 mod front;
 mod ids;
 mod keyspace;
+mod laboratory;
 mod large;
 #[cfg(test)]
 mod limits;

@@ -341,6 +341,7 @@ fn router(
     let cut = CutServer::new(crate::cut::CutService::new(reader));
     let monitor =
         MonitorService { service: service.clone(), local: extensions.local_cluster.clone() };
+    let laboratory = crate::laboratory::server(extensions.laboratory.clone());
     let health = HealthServer::new(HealthService::from_health_reporter(health.clone()));
     let reflect = || {
         tonic_reflection::server::Builder::configure()
@@ -362,6 +363,7 @@ fn router(
         .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
         .add_service(FaultsServer::new(monitor.clone()).max_decoding_message_size(limit))
         .add_service(MonitorServer::new(monitor).max_decoding_message_size(limit))
+        .add_service(laboratory.max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);

@@ -4,6 +4,7 @@
 use std::f64::consts::TAU;
 use std::fmt::Write as _;
 
+use crate::json::{array, object, text};
 use crate::txn::deps::Dep;
 use crate::verdict::Refusal;
 
@@ -18,11 +19,21 @@ pub(crate) fn draw(refusal: &Refusal, cycles: &[Cycle]) -> String {
     let figures: String = cycles.iter().map(ring).collect();
     let evidence: String = refusal.evidence.iter().map(|line| escape(line) + "\n").collect();
     include_str!("page.html")
+        .replace("/*DATA*/", &data(cycles))
         .replace("/*TITLE*/", &escape(&format!("Not {}", refusal.property)))
         .replace("/*SUMMARY*/", &escape(&refusal.summary))
         .replace("/*CYCLES*/", &figures)
         // Inserted last, so that text in the history cannot be taken for one of the placeholders above.
         .replace("/*EVIDENCE*/", &evidence)
+}
+
+/// The cycles as JSON: each has the name of its anomaly, and each transaction with the dependency to the next one.
+fn data(cycles: &[Cycle]) -> String {
+    let step = |(txn, dep): &(u32, Dep)| array([txn.to_string(), text(name(*dep))].into_iter());
+    let cycle = |(anomaly, steps): &Cycle| {
+        array([text(anomaly), array(steps.iter().map(step))].into_iter())
+    };
+    object(&[("cycles", array(cycles.iter().map(cycle)))])
 }
 
 fn ring((anomaly, steps): &Cycle) -> String {

@@ -3,11 +3,14 @@
 //! Each node has a horizontal line, and time runs to the right. The page has the vector clock of every shown event over
 //! the whole recording. So the past and the future that it marks for an event are correct, although a part of them may
 //! be outside the shown window.
+//!
+//! The script and the style are built from `dashboard/src/lab`, by `npm run build` in `dashboard`.
 
 mod data;
 
 use crate::film::Film;
 use crate::story;
+use serde_json::Value;
 use std::time::Duration;
 
 /// The default number of events on a page. A browser draws this many without delay.
@@ -47,6 +50,14 @@ pub struct Page {
 
 /// Draws a recording. `title` is the heading of the page and says how to reproduce the run.
 pub fn page(film: &Film, title: &str, window: &Window) -> Page {
+    let data = content(film, title, window);
+    let shown = data["events"].as_array().map_or(0, Vec::len);
+    let note = data["note"].as_str().map(str::to_owned);
+    Page { html: html(&data), shown, total: film.events.len(), note }
+}
+
+/// The data of a page about a recording, as a JSON object.
+pub fn content(film: &Film, title: &str, window: &Window) -> Value {
     let (first, last) = range(film, window);
     let (shown, total) = (last - first, film.events.len());
     let time = |at: usize| story::seconds(Duration::from_nanos(film.events[at].at.0));
@@ -56,16 +67,33 @@ pub fn page(film: &Film, title: &str, window: &Window) -> Page {
             "{shown} of {total} events are shown, from {from} s to {to} s; --from, --to and --most choose others"
         )
     });
-    let data = data::data(film, title, first..last, window.focus, note.as_deref());
-    // Only `<` could end the script element early.
-    let data = data.to_string().replace('<', "\\u003c");
-    let script = [include_str!("model.js"), include_str!("draw.js"), include_str!("ui.js")];
-    let html = include_str!("page.html")
-        .replace("{title}", &escape(title))
-        .replace("{style}", include_str!("page.css"))
-        .replace("{script}", &script.concat())
-        .replace("{data}", &data);
-    Page { html, shown, total, note }
+    data::data(film, title, first..last, window.focus, note.as_deref())
+}
+
+/// The file that shows this data. `dashboard/src/lab/result.ts` describes what the data may contain besides its `title`.
+pub fn html(data: &Value) -> String {
+    format!(
+        r#"<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="content-security-policy" content="default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'">
+<title>{title}</title>
+<style>{style}</style>
+</head>
+<body>
+<script type="application/json" id="film">{data}</script>
+<script>{script}</script>
+</body>
+</html>
+"#,
+        title = escape(data["title"].as_str().unwrap_or_default()),
+        style = include_str!("viewer.css"),
+        // Only `<` could end the script element early.
+        data = data.to_string().replace('<', "\\u003c"),
+        script = include_str!("viewer.js"),
+    )
 }
 
 /// The range of events in a window. If there are too many, the ones before the violation are kept; without a violation,

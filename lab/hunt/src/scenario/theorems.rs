@@ -47,7 +47,7 @@ fn no_leader() -> Seen {
 pub const DETECTOR: Scenario = Scenario {
     name: "detector",
     title: "A failure detector must make mistakes",
-    about: "Chandy and Toueg (1996): if messages may take any time, no failure detector finds every crash and \
+    about: "Chandra and Toueg (1996): if messages may take any time, no failure detector finds every crash and \
         never suspects a running process. Two runs show why. In one the leader crashes; in the other it \
         runs, but its messages are slow. Look at the follower: when it suspects the leader, its own state is \
         exactly the same in both runs, so it must be wrong in one of them. A detector that waits twice as \

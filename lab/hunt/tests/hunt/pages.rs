@@ -52,7 +52,9 @@ fn a_page_asks_no_network_and_cannot_be_broken_by_a_title() {
     assert_eq!(data(&page)["title"], "</script><b>&");
     assert!(page.html.contains("<title>&lt;/script&gt;&lt;b&gt;&amp;</title>"));
     assert_eq!(page.html.matches("</script>").count(), 2, "the data's and the script's own");
-    for word in ["http:", "https:", " src=", "<link", "@import", "fetch(", "{data}", "{script}"] {
-        assert!(!page.html.contains(word), "{word}");
+    // The names of XML namespaces look like addresses, but browsers do not load them.
+    let html = page.html.replace("http://www.w3.org/", "");
+    for word in ["http:", "https:", " src=", "<link", "@import", "fetch(", "<!--"] {
+        assert!(!html.contains(word), "{word}");
     }
 }

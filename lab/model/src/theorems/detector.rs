@@ -1,6 +1,6 @@
 //! Unreliable failure detectors: every detector misses a crash for a while, or suspects a running process.
 //!
-//! Chandy and Toueg ("Unreliable Failure Detectors for Reliable Distributed Systems", JACM 1996) classify detectors by
+//! Chandra and Toueg ("Unreliable Failure Detectors for Reliable Distributed Systems", JACM 1996) classify detectors by
 //! *completeness* (every crash is suspected eventually) and *accuracy* (running processes are not suspected). Without a
 //! bound on delays, no detector has both. Two runs show why:
 //!

@@ -20,6 +20,7 @@ use quorate_check::model::{MODELS, Model, find};
 use quorate_check::read::{self, Format};
 use quorate_check::txn::level::Level;
 use quorate_check::verdict::{Report, Verdict};
+use quorate_client::native::LaboratoryCheckRequest;
 
 use crate::check::print::Output;
 
@@ -173,22 +174,14 @@ pub fn main(arguments: &CheckArguments) -> ExitCode {
         eprintln!("quorate check: --html takes one FILE, a page being about one history");
         return ExitCode::from(BAD_INPUT);
     }
-    if arguments.initial.is_some() && !model.has_registers() {
-        eprintln!(
-            "quorate check: --initial is for models of registers, and {} is none",
-            model.name
-        );
-        return ExitCode::from(BAD_INPUT);
-    }
-    if arguments.level.is_some() && !model.has_levels() {
-        let models: Vec<&str> = MODELS.iter().filter(|m| m.has_levels()).map(|m| m.name).collect();
-        let models = models.join(" and ");
-        eprintln!("quorate check: --level is for {models}, and {} has no levels", model.name);
+    if let Err(message) = validate(arguments, model) {
+        eprintln!("quorate check: {message}");
         return ExitCode::from(BAD_INPUT);
     }
     let mut worst = YES;
     for file in &arguments.files {
-        let judged = judge(arguments, model, file);
+        let name = file.display().to_string();
+        let judged = judge(arguments, model, name, bytes(file), arguments.html.is_some());
         // Print the verdict first, so that it is not lost after minutes of work if the page cannot be written.
         print::print(arguments.write_out, &judged);
         if let (Some(out), Ok(report)) = (&arguments.html, &judged.result)
@@ -208,12 +201,66 @@ pub fn main(arguments: &CheckArguments) -> ExitCode {
     ExitCode::from(worst)
 }
 
-fn judge(arguments: &CheckArguments, model: &'static Model, file: &Path) -> Judged {
-    let name = file.display().to_string();
+/// Refuses options that the model does not take.
+fn validate(arguments: &CheckArguments, model: &Model) -> Result<(), String> {
+    if arguments.initial.is_some() && !model.has_registers() {
+        return Err(format!("--initial is for models of registers, and {} is none", model.name));
+    }
+    if arguments.level.is_some() && !model.has_levels() {
+        let models: Vec<&str> = MODELS.iter().filter(|m| m.has_levels()).map(|m| m.name).collect();
+        let models = models.join(" and ");
+        return Err(format!("--level is for {models}, and {} has no levels", model.name));
+    }
+    Ok(())
+}
+
+/// Checks the history of a call of `quorate.v1.Laboratory`. Returns the object of `-w json`, with the options and the data of a picture.
+pub fn for_member(
+    request: LaboratoryCheckRequest,
+    memory_limit: usize,
+) -> Result<serde_json::Value, String> {
+    let LaboratoryCheckRequest { history, model: name, level, initial, title: _ } = request;
+    let model = model(&name).map_err(|known| format!("no model is called {name:?}: {known}"))?;
+    let given = |text: &str| !text.is_empty();
+    let arguments = CheckArguments {
+        model: Some(model),
+        files: Vec::new(),
+        format: None,
+        html: None,
+        level: given(&level).then(|| level.parse::<Level>()).transpose()?,
+        initial: given(&initial)
+            .then(|| value(&initial))
+            .transpose()
+            .map_err(|error| format!("the initial value:{error}"))?,
+        // This is half of the member's limit, so that a long search ends with the verdict "unknown".
+        time_limit: Duration::from_secs(30),
+        memory_limit,
+        write_out: Output::Json,
+        list_models: false,
+    };
+    validate(&arguments, model)?;
+    let judged = judge(&arguments, model, "history".to_owned(), Ok(history.concat()), true);
+    let picture =
+        judged.result.as_ref()?.picture().and_then(|json| serde_json::from_str(json).ok());
+    let mut object = print::object(&judged);
+    object["picture"] = picture.unwrap_or_default();
+    object["about"] = model.about.into();
+    object["level"] = level.into();
+    object["initial"] = initial.into();
+    Ok(object)
+}
+
+fn judge(
+    arguments: &CheckArguments,
+    model: &'static Model,
+    name: String,
+    bytes: std::io::Result<Vec<u8>>,
+    wants_page: bool,
+) -> Judged {
     let started = Instant::now();
     let mut rows = Vec::new();
     let result = (|| {
-        let bytes = bytes(file).map_err(|error| format!("{name}: {error}"))?;
+        let bytes = bytes.map_err(|error| format!("{name}: {error}"))?;
         let history = read::read_bytes(&bytes, arguments.format);
         let mut history = history.map_err(|error| format!("{name}:{error}"))?;
         drop(bytes);
@@ -228,7 +275,7 @@ fn judge(arguments: &CheckArguments, model: &'static Model, file: &Path) -> Judg
             time: Some(arguments.time_limit).filter(|limit| !limit.is_zero()),
             memory: Some(arguments.memory_limit).filter(|limit| *limit != 0),
             explain: true,
-            page: arguments.html.is_some(),
+            page: wants_page,
             gauge: gauge.clone(),
             level: arguments.level.unwrap_or(match history.timeless {
                 true => Level::StrongSessionSerializable,

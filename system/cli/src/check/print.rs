@@ -49,7 +49,8 @@ fn lines(judged: &Judged) -> Result<String, &str> {
     })
 }
 
-fn object(judged: &Judged) -> Value {
+/// The result as JSON.
+pub fn object(judged: &Judged) -> Value {
     let mut object = Map::new();
     object.insert("file".to_owned(), json!(judged.file));
     object.insert("model".to_owned(), json!(judged.model));

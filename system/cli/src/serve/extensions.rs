@@ -23,6 +23,8 @@ pub fn of(settings: &Settings) -> Result<Extensions, FlagError> {
     all.discovery = super::discovery::options(settings)?;
     all.consul = consul(settings)?;
     all.dashboard = settings.is("dashboard");
+    // This path names the running binary even after an upgrade has replaced its file.
+    all.laboratory = all.dashboard.then(|| "/proc/self/exe".into());
     all.local_cluster = super::local::of(settings);
     Ok(all)
 }

@@ -32,7 +32,8 @@ pub struct RunArguments {
     write_out: Output,
 }
 
-fn scenario(name: &str) -> Result<&'static Scenario, String> {
+/// The scenario with this name. The error names all scenarios.
+pub fn scenario(name: &str) -> Result<&'static Scenario, String> {
     find(name).ok_or_else(|| {
         let names: Vec<&str> = SCENARIOS.iter().map(|scenario| scenario.name).collect();
         format!("the scenarios are {}", names.join(", "))

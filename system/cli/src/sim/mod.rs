@@ -3,6 +3,7 @@
 //! The crates `quorate-hunt`, `quorate-sim` and `quorate-model` define the worlds, and search, describe and draw them.
 //! This module is their command line, with a file for each subcommand.
 
+mod answer;
 mod bench;
 mod hunt;
 mod list;
@@ -54,6 +55,9 @@ enum Command {
     Bench(bench::BenchArguments),
     /// Visit every state of a small cluster of Raft, Paxos or two-phase commit
     Model(model::ModelArguments),
+    /// Answer one call of a member's laboratory, from standard input to standard output
+    #[command(hide = true)]
+    Answer(answer::AnswerArguments),
 }
 
 /// How to print.
@@ -89,6 +93,7 @@ pub fn main(arguments: SimArguments) -> ExitCode {
         Command::Run(arguments) => list::run(&arguments),
         Command::Bench(arguments) => bench::main(&arguments),
         Command::Model(arguments) => model::main(&arguments),
+        Command::Answer(arguments) => answer::main(&arguments),
     };
     ExitCode::from(code.unwrap_or_else(|message| {
         eprintln!("quorate sim: {message}");

@@ -84,6 +84,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::ClusterMemberAdd | Rpc::ClusterMemberRemove | Rpc::ClusterMemberUpdate => Needs::Root,
         Rpc::ClusterMemberList | Rpc::GossipSuspicion => Needs::User,
         Rpc::ClusterMemberPromote => Needs::Root,
+        Rpc::LaboratoryList | Rpc::LaboratoryPlay | Rpc::LaboratoryCheck => Needs::Root,
         // Any user may read alarms. Setting them needs the role root, which the service checks.
         Rpc::MaintenanceAlarm => Needs::User,
         Rpc::MaintenanceStatus => Needs::User,

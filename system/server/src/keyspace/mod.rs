@@ -34,7 +34,7 @@ use tonic::Status;
 use usage::Usage;
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
-const OF_THE_CLUSTER: [&str; 12] = [
+const OF_THE_CLUSTER: [&str; 13] = [
     "/etcdserverpb.Auth/",
     "/etcdserverpb.Cluster/",
     "/etcdserverpb.Maintenance/Downgrade",
@@ -45,6 +45,7 @@ const OF_THE_CLUSTER: [&str; 12] = [
     "/quorate.v1.Gossip/",
     "/quorate.v1.Ids/",
     "/quorate.v1.Keyspace/",
+    "/quorate.v1.Laboratory/",
     "/quorate.v1.Monitor/",
     "/quorate.v1.Placement/",
 ];

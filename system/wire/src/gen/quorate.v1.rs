@@ -4617,6 +4617,670 @@ pub mod ids_server {
         const NAME: &'static str = SERVICE_NAME;
     }
 }
+/// A request for what the laboratory offers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryListRequest {}
+/// What the laboratory offers.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LaboratoryListResponse {
+    /// The scenarios, the simplest first.
+    #[prost(message, repeated, tag = "1")]
+    pub scenarios: ::prost::alloc::vec::Vec<LaboratoryScenario>,
+    /// The models that histories are checked against.
+    #[prost(message, repeated, tag = "2")]
+    pub models: ::prost::alloc::vec::Vec<LaboratoryModel>,
+    /// The isolation levels, for the models that have levels.
+    #[prost(string, repeated, tag = "3")]
+    pub levels: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The kinds of simulated worlds. A recipe begins with one of them.
+    #[prost(string, repeated, tag = "4")]
+    pub worlds: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// A prepared run that demonstrates one thing.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryScenario {
+    /// The name, as in `quorate sim run NAME`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The title.
+    #[prost(string, tag = "2")]
+    pub title: ::prost::alloc::string::String,
+    /// What happens, and what to look for.
+    #[prost(string, tag = "3")]
+    pub about: ::prost::alloc::string::String,
+    /// How the scenario runs.
+    #[prost(enumeration = "laboratory_scenario::Kind", tag = "4")]
+    pub kind: i32,
+}
+/// Nested message and enum types in `LaboratoryScenario`.
+pub mod laboratory_scenario {
+    /// How a scenario runs.
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum Kind {
+        /// Not used.
+        Unspecified = 0,
+        /// A simulated cluster with virtual time.
+        Simulation = 1,
+        /// A protocol whose steps follow a script.
+        Story = 2,
+        /// A theorem or an experiment. It has findings, but no diagram.
+        Experiment = 3,
+    }
+    impl Kind {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::Unspecified => "KIND_UNSPECIFIED",
+                Self::Simulation => "KIND_SIMULATION",
+                Self::Story => "KIND_STORY",
+                Self::Experiment => "KIND_EXPERIMENT",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "KIND_UNSPECIFIED" => Some(Self::Unspecified),
+                "KIND_SIMULATION" => Some(Self::Simulation),
+                "KIND_STORY" => Some(Self::Story),
+                "KIND_EXPERIMENT" => Some(Self::Experiment),
+                _ => None,
+            }
+        }
+    }
+}
+/// A promise that a history is checked against.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryModel {
+    /// The name, as in `quorate check --model NAME`.
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// The promise in one line.
+    #[prost(string, tag = "2")]
+    pub about: ::prost::alloc::string::String,
+    /// Whether the model takes an isolation level.
+    #[prost(bool, tag = "3")]
+    pub has_levels: bool,
+    /// Whether the model takes an initial value.
+    #[prost(bool, tag = "4")]
+    pub has_registers: bool,
+}
+/// A request for one run.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryPlayRequest {
+    /// What is played. The text has at most 4,096 bytes.
+    #[prost(oneof = "laboratory_play_request::Subject", tags = "1, 2")]
+    pub subject: ::core::option::Option<laboratory_play_request::Subject>,
+}
+/// Nested message and enum types in `LaboratoryPlayRequest`.
+pub mod laboratory_play_request {
+    /// What is played. The text has at most 4,096 bytes.
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Subject {
+        /// The name of a scenario.
+        #[prost(string, tag = "1")]
+        Scenario(::prost::alloc::string::String),
+        /// A seed such as `17`, or a recipe such as `raft/5/17 keep=3,9 loss=0`.
+        #[prost(string, tag = "2")]
+        Recipe(::prost::alloc::string::String),
+    }
+}
+/// A part of a request for a check. The messages of a call are merged: parts of the history are joined, and of other fields the last value counts.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryCheckRequest {
+    /// Parts of the history, in any format of `quorate check`. The format is recognised from the content.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub history: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The name of the model.
+    #[prost(string, tag = "2")]
+    pub model: ::prost::alloc::string::String,
+    /// The isolation level; empty for the default of `quorate check`.
+    #[prost(string, tag = "3")]
+    pub level: ::prost::alloc::string::String,
+    /// What every register holds before the history begins, as EDN; empty for nil.
+    #[prost(string, tag = "4")]
+    pub initial: ::prost::alloc::string::String,
+    /// The title of the page, such as the name of the client's file.
+    #[prost(string, tag = "5")]
+    pub title: ::prost::alloc::string::String,
+}
+/// The result of a run or a check.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LaboratoryResult {
+    /// Whether the promises hold.
+    #[prost(enumeration = "laboratory_result::Verdict", tag = "1")]
+    pub verdict: i32,
+    /// The name of the broken promise; empty if there is none.
+    #[prost(string, tag = "2")]
+    pub property: ::prost::alloc::string::String,
+    /// The whole result as one HTML file that needs no network. Its element `film` holds the data as JSON, whose form may change between releases.
+    #[prost(string, tag = "3")]
+    pub page: ::prost::alloc::string::String,
+}
+/// Nested message and enum types in `LaboratoryResult`.
+pub mod laboratory_result {
+    /// Whether the promises hold.
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum Verdict {
+        /// Not used.
+        Unspecified = 0,
+        /// No promise is broken.
+        Kept = 1,
+        /// A promise is broken. Some scenarios demonstrate that on purpose.
+        Broken = 2,
+        /// The check has not decided, or the scenario is an experiment without promises.
+        Undecided = 3,
+    }
+    impl Verdict {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::Unspecified => "VERDICT_UNSPECIFIED",
+                Self::Kept => "VERDICT_KEPT",
+                Self::Broken => "VERDICT_BROKEN",
+                Self::Undecided => "VERDICT_UNDECIDED",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "VERDICT_UNSPECIFIED" => Some(Self::Unspecified),
+                "VERDICT_KEPT" => Some(Self::Kept),
+                "VERDICT_BROKEN" => Some(Self::Broken),
+                "VERDICT_UNDECIDED" => Some(Self::Undecided),
+                _ => None,
+            }
+        }
+    }
+}
+/// Generated client implementations.
+pub mod laboratory_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Does what `quorate sim` and `quorate check` do, on the machine of the asked member. No call touches the data of the cluster.
+    ///
+    /// The member runs each call in a child process with the lowest priority, one call at a time. A call fails with DEADLINE_EXCEEDED after 60 seconds.
+    /// It fails with RESOURCE_EXHAUSTED if it needs more than 512 MiB of memory, if its request or its response exceeds 16 MiB, or if 8 calls wait already.
+    /// With access control on, every call needs the role root.
+    #[derive(Debug, Clone)]
+    pub struct LaboratoryClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> LaboratoryClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LaboratoryClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            LaboratoryClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Lists the scenarios, and the models that histories are checked against.
+        pub async fn list(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LaboratoryListRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryListResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Laboratory/List",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Laboratory", "List"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Plays a scenario, or the simulated world of a recipe.
+        pub async fn play(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LaboratoryPlayRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryResult>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Laboratory/Play",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Laboratory", "Play"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Checks a recorded history, which the client sends in parts.
+        pub async fn check(
+            &mut self,
+            request: impl tonic::IntoStreamingRequest<
+                Message = super::LaboratoryCheckRequest,
+            >,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryResult>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Laboratory/Check",
+            );
+            let mut req = request.into_streaming_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Laboratory", "Check"));
+            self.inner.client_streaming(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod laboratory_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with LaboratoryServer.
+    #[async_trait]
+    pub trait Laboratory: std::marker::Send + std::marker::Sync + 'static {
+        /// Lists the scenarios, and the models that histories are checked against.
+        async fn list(
+            &self,
+            request: tonic::Request<super::LaboratoryListRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryListResponse>,
+            tonic::Status,
+        >;
+        /// Plays a scenario, or the simulated world of a recipe.
+        async fn play(
+            &self,
+            request: tonic::Request<super::LaboratoryPlayRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryResult>,
+            tonic::Status,
+        >;
+        /// Checks a recorded history, which the client sends in parts.
+        async fn check(
+            &self,
+            request: tonic::Request<tonic::Streaming<super::LaboratoryCheckRequest>>,
+        ) -> std::result::Result<
+            tonic::Response<super::LaboratoryResult>,
+            tonic::Status,
+        >;
+    }
+    /// Does what `quorate sim` and `quorate check` do, on the machine of the asked member. No call touches the data of the cluster.
+    ///
+    /// The member runs each call in a child process with the lowest priority, one call at a time. A call fails with DEADLINE_EXCEEDED after 60 seconds.
+    /// It fails with RESOURCE_EXHAUSTED if it needs more than 512 MiB of memory, if its request or its response exceeds 16 MiB, or if 8 calls wait already.
+    /// With access control on, every call needs the role root.
+    #[derive(Debug)]
+    pub struct LaboratoryServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> LaboratoryServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for LaboratoryServer<T>
+    where
+        T: Laboratory,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Laboratory/List" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListSvc<T: Laboratory>(pub Arc<T>);
+                    impl<
+                        T: Laboratory,
+                    > tonic::server::UnaryService<super::LaboratoryListRequest>
+                    for ListSvc<T> {
+                        type Response = super::LaboratoryListResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LaboratoryListRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Laboratory>::list(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Laboratory/Play" => {
+                    #[allow(non_camel_case_types)]
+                    struct PlaySvc<T: Laboratory>(pub Arc<T>);
+                    impl<
+                        T: Laboratory,
+                    > tonic::server::UnaryService<super::LaboratoryPlayRequest>
+                    for PlaySvc<T> {
+                        type Response = super::LaboratoryResult;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LaboratoryPlayRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Laboratory>::play(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = PlaySvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Laboratory/Check" => {
+                    #[allow(non_camel_case_types)]
+                    struct CheckSvc<T: Laboratory>(pub Arc<T>);
+                    impl<
+                        T: Laboratory,
+                    > tonic::server::ClientStreamingService<
+                        super::LaboratoryCheckRequest,
+                    > for CheckSvc<T> {
+                        type Response = super::LaboratoryResult;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<
+                                tonic::Streaming<super::LaboratoryCheckRequest>,
+                            >,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Laboratory>::check(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = CheckSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.client_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for LaboratoryServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Laboratory";
+    impl<T> tonic::server::NamedService for LaboratoryServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
 /// A request for a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupSaveRequest {

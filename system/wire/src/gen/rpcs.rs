@@ -151,6 +151,12 @@ pub enum Rpc {
     IdsGetLayout,
     /// `/quorate.v1.Ids/SetLayout`
     IdsSetLayout,
+    /// `/quorate.v1.Laboratory/List`
+    LaboratoryList,
+    /// `/quorate.v1.Laboratory/Play`
+    LaboratoryPlay,
+    /// `/quorate.v1.Laboratory/Check`
+    LaboratoryCheck,
     /// `/quorate.v1.Backup/Save`
     BackupSave,
     /// `/quorate.v1.Cut/Begin`
@@ -227,7 +233,7 @@ pub enum Rpc {
 
 impl Rpc {
     /// All of them, in the order of their files.
-    pub const ALL: [Rpc; 111] = [
+    pub const ALL: [Rpc; 114] = [
         Rpc::KvRange,
         Rpc::KvRangeStream,
         Rpc::KvPut,
@@ -303,6 +309,9 @@ impl Rpc {
         Rpc::IdsNext,
         Rpc::IdsGetLayout,
         Rpc::IdsSetLayout,
+        Rpc::LaboratoryList,
+        Rpc::LaboratoryPlay,
+        Rpc::LaboratoryCheck,
         Rpc::BackupSave,
         Rpc::CutBegin,
         Rpc::CutScan,
@@ -419,6 +428,9 @@ impl Rpc {
             "/quorate.v1.Ids/Next" => Some(Rpc::IdsNext),
             "/quorate.v1.Ids/GetLayout" => Some(Rpc::IdsGetLayout),
             "/quorate.v1.Ids/SetLayout" => Some(Rpc::IdsSetLayout),
+            "/quorate.v1.Laboratory/List" => Some(Rpc::LaboratoryList),
+            "/quorate.v1.Laboratory/Play" => Some(Rpc::LaboratoryPlay),
+            "/quorate.v1.Laboratory/Check" => Some(Rpc::LaboratoryCheck),
             "/quorate.v1.Backup/Save" => Some(Rpc::BackupSave),
             "/quorate.v1.Cut/Begin" => Some(Rpc::CutBegin),
             "/quorate.v1.Cut/Scan" => Some(Rpc::CutScan),
@@ -537,6 +549,9 @@ impl Rpc {
             Rpc::IdsNext => "/quorate.v1.Ids/Next",
             Rpc::IdsGetLayout => "/quorate.v1.Ids/GetLayout",
             Rpc::IdsSetLayout => "/quorate.v1.Ids/SetLayout",
+            Rpc::LaboratoryList => "/quorate.v1.Laboratory/List",
+            Rpc::LaboratoryPlay => "/quorate.v1.Laboratory/Play",
+            Rpc::LaboratoryCheck => "/quorate.v1.Laboratory/Check",
             Rpc::BackupSave => "/quorate.v1.Backup/Save",
             Rpc::CutBegin => "/quorate.v1.Cut/Begin",
             Rpc::CutScan => "/quorate.v1.Cut/Scan",

@@ -5,8 +5,6 @@
 //! This module collects the data as JSON, and `page.js` draws it. The horizontal axis shows the order of events and not
 //! time: durations do not matter for linearizability, and one long operation would compress all others.
 
-mod json;
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -14,8 +12,8 @@ use super::describe;
 use super::search::{Bounds, Outcome, Search};
 use super::spec::{Item, Object, Part};
 use crate::history::{History, Operation};
+use crate::json::{array, object, text};
 use crate::limits::{Meter, Options};
-use json::{array, object, text};
 
 /// The most operations on a page, around those that cause the refusal. A browser draws this many easily.
 const OPERATIONS_MAX: usize = 2_000;

@@ -109,8 +109,9 @@ fn a_refusal_tells_who_did_what_and_where() {
 fn pages_are_whole_and_refer_to_nothing() {
     for (name, text) in all() {
         let report = check(&name, &text, &Options { page: true, ..Options::default() });
+        assert!(report.picture().is_some_and(|json| json.starts_with("{\"verdict\":")), "{name}");
         let page = report.page.unwrap_or_else(|| panic!("{name}: no page"));
-        assert!(page.contains("</html>") && page.contains("const data = {"), "{name}");
+        assert!(page.contains("</html>"), "{name}");
         for mark in ["/*DATA*/", "/*STYLE*/", "/*SCRIPT*/", "src=", "href=", "@import"] {
             assert!(!page.contains(mark), "{name}: the page contains {mark}");
         }

@@ -15,6 +15,7 @@ pub(super) async fn call(client: &Client, rpc: Rpc) -> Result<(), Status> {
     let mut ids = ids_client::IdsClient::new(client.channel());
     let mut monitor = monitor_client::MonitorClient::new(client.channel());
     let mut faults = faults_client::FaultsClient::new(client.channel());
+    let mut laboratory = laboratory_client::LaboratoryClient::new(client.channel());
     match rpc {
         Rpc::KeyspaceCreate => {
             let request = KeyspaceCreateRequest { name: "t".to_owned(), ..Default::default() };
@@ -56,6 +57,9 @@ pub(super) async fn call(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::MonitorWatch => first(monitor.watch(MonitorWatchRequest::default()).await).await,
         Rpc::MonitorHeatMap => monitor.heat_map(HeatMapRequest::default()).await.map(drop),
         Rpc::FaultsApply => faults.apply(FaultRequest::default()).await.map(drop),
+        Rpc::LaboratoryList => laboratory.list(LaboratoryListRequest {}).await.map(drop),
+        Rpc::LaboratoryPlay => laboratory.play(LaboratoryPlayRequest::default()).await.map(drop),
+        Rpc::LaboratoryCheck => laboratory.check(tokio_stream::empty()).await.map(drop),
         _ if rpc.path().starts_with("/quorate.v1.Discovery/") => {
             crate::services::discovery::call(client, rpc).await
         }

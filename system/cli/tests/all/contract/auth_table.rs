@@ -58,6 +58,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
         Rpc::ConfigList | Rpc::CutBegin => Takes::User,
         Rpc::MonitorWatch | Rpc::MonitorHeatMap => Takes::User,
         Rpc::CutScan | Rpc::CutDecisions | Rpc::FaultsApply => Takes::Rights,
+        Rpc::LaboratoryList | Rpc::LaboratoryPlay | Rpc::LaboratoryCheck => Takes::Rights,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Takes::Rights,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Takes::Rights,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Takes::Rights,

@@ -47,6 +47,7 @@ mod keyspace_forwarding;
 mod keyspace_rights;
 mod keyspaces;
 mod kv;
+mod laboratory;
 mod large_answers;
 mod leases;
 mod limits;
