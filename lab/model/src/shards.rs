@@ -8,8 +8,8 @@
 use crate::fingerprint::fingerprint;
 use crate::{Model, Violation, Visit};
 use bytes::Bytes;
-use quorate_shard::{Call, Chore, Cluster, Error, Goal, Lost, Memory, Request, execute, reshard};
-use quorate_store::shard::{self, Codec, Decision, FIRST_KEY, Reply};
+use quorate_shard::{Call, Chore, Cluster, Error, Goal, Lost, Memory, Mover, Request, execute};
+use quorate_store::shard::{self, Codec, Decision, Reply};
 use quorate_store::{
     Action, Answer, Applier, Command, Compare, CompareResult, CompareTarget, Engine, KeyRange,
     MemEngine, MemView, OpId, Options, Put, Range, ShardMap, Txn, TxnOp, View,
@@ -226,7 +226,7 @@ impl Shards {
             match &work {
                 Work::Setup => {
                     let goal = Goal { shards: 2, generation: 0, groups: vec![0, 1], page_keys: 1 };
-                    reshard(&replay, &goal, &FIRST_KEY).await.expect("nothing fails yet");
+                    Mover::default().advance(&replay, &goal).await.expect("nothing fails yet");
                 }
                 Work::Transaction(number) => {
                     state.told[*number] = self.transact(&replay, *number).await

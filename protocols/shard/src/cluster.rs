@@ -6,6 +6,9 @@ use quorate_store::{ShardMap, StoreError, codec};
 use std::fmt;
 use std::sync::Arc;
 
+/// How often [`call_repeating`] repeats a call.
+const REPEATS: usize = 2;
+
 /// A request to the group of a shard.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Call {
@@ -15,7 +18,7 @@ pub enum Call {
     Query(Query),
     /// Waits for at most this many milliseconds until a transaction has no intent. The reply is `Done`, or `Changed` when the time is over.
     Await(TransactionId, u64),
-    /// Answers [`Query::Changes`] from any view, when there is something to tell or after some time.
+    /// Answers [`Query::Changes`] from any view, when there are changes or after a time-out.
     Poll(Query),
     /// Asks the leader of the group to hand over to this member.
     Lead(u64),
@@ -51,7 +54,7 @@ pub enum Error {
     Refused(StoreError),
     /// A sharded keyspace cannot do this. The text says what to do instead.
     Unsupported(&'static str),
-    /// The time is over. The request was not applied.
+    /// The request has timed out. It was not applied.
     Unavailable(String),
     /// The request may have been applied.
     Unknown(String),
@@ -60,7 +63,7 @@ pub enum Error {
 /// What the requests of one process share about a keyspace.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Memory {
-    /// The last transaction.
+    /// The id of the last attempt of this process.
     last: TransactionId,
     map: Arc<ShardMap>,
 }
@@ -127,7 +130,7 @@ pub(crate) enum Setback {
 }
 
 impl Setback {
-    /// The setback for a result that a call was not made for.
+    /// The setback for a result other than the one that the attempt needs.
     pub fn of(group: u64, result: Result<Reply, Lost>) -> Setback {
         match result {
             Ok(Reply::Refused(error)) => Setback::Refused(group, error),
@@ -168,7 +171,27 @@ pub(crate) async fn call_one(
     cluster.call(vec![(group, call)]).await.pop().expect("each call has a result")
 }
 
-/// Makes calls at the same time, and takes from each reply what `take` finds in it.
+/// Makes calls at the same time, and repeats those whose replies are missing. A second copy of each call must be harmless.
+///
+/// On a lossy or slow network, a round over many shards often lacks one reply. If that ended the attempt, a transaction of all shards would rarely commit.
+pub(crate) async fn call_repeating(
+    cluster: &impl Cluster,
+    calls: Vec<(u64, Call)>,
+) -> Vec<Result<Reply, Lost>> {
+    let mut results = cluster.call(calls.clone()).await;
+    for _ in 0..REPEATS {
+        let is_missing = |at: &usize| matches!(results[*at], Err(Lost::Unknown(_)));
+        let missing: Vec<usize> = (0..calls.len()).filter(is_missing).collect();
+        if missing.is_empty() || cluster.is_overdue() {
+            break;
+        }
+        let repeated = cluster.call(missing.iter().map(|at| calls[*at].clone()).collect()).await;
+        missing.into_iter().zip(repeated).for_each(|(at, result)| results[at] = result);
+    }
+    results
+}
+
+/// Makes calls with [`call_repeating`], and takes from each reply what `take` finds in it.
 pub(crate) async fn call_all<T>(
     cluster: &impl Cluster,
     calls: Vec<(u64, Call)>,
@@ -179,7 +202,7 @@ pub(crate) async fn call_all<T>(
         Ok(reply) => take(reply).map_err(|other| Setback::of(group, Ok(other))),
         Err(lost) => Err(Setback::Lost(lost)),
     };
-    groups.into_iter().zip(cluster.call(calls).await).map(taken).collect()
+    groups.into_iter().zip(call_repeating(cluster, calls).await).map(taken).collect()
 }
 
 /// Makes the argument of [`call_all`] that takes one variant of a reply.
@@ -193,7 +216,7 @@ macro_rules! take {
 }
 pub(crate) use take;
 
-/// Asks each group the same.
+/// Makes the calls that send one query to each group.
 pub(crate) fn ask_each(groups: &[u64], query: &Query) -> Vec<(u64, Call)> {
     groups.iter().map(|group| (*group, Call::Query(query.clone()))).collect()
 }

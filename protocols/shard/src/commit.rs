@@ -1,6 +1,6 @@
 //! Two-phase commit, and the repetition of attempts. Transactions of clients and moves of keys use both.
 
-use crate::cluster::{Setback, call_one, newest_map};
+use crate::cluster::{Setback, call_one, call_repeating, newest_map};
 use crate::sweep::resolve;
 use crate::{Call, Chore, Cluster, Error, Lost};
 use quorate_base::mutant;
@@ -15,7 +15,7 @@ pub const PATIENCE_MS: u64 = 400;
 /// The longest patience.
 const MAX_PATIENCE_MS: u64 = 16 * PATIENCE_MS;
 
-/// A request queues for its locks after it has met this many conflicts. A queue is fair, but it passes one transaction for several rounds of consensus.
+/// A request queues for its locks after it has met this many conflicts. A queue is fair but slow: each transaction in it takes several rounds of consensus.
 const CONFLICTS_BEFORE_QUEUEING: u32 = 6;
 
 /// What a request has learned from its attempts.
@@ -32,6 +32,12 @@ impl Attempts {
         Attempts { conflicts: 0, patience_ms: PATIENCE_MS, later: None }
     }
 
+    /// Begins the attempts for the next page of a move. That page needs about as much patience as this one, so the patience shrinks only slowly.
+    pub fn turn_page(&mut self) {
+        let patience_ms = PATIENCE_MS.max(self.patience_ms - self.patience_ms / 8);
+        *self = Attempts { patience_ms, ..Attempts::new() };
+    }
+
     pub fn queues(&self) -> bool {
         self.conflicts >= CONFLICTS_BEFORE_QUEUEING
     }
@@ -41,6 +47,10 @@ impl Attempts {
     /// # Errors
     /// There is no next attempt.
     pub async fn recover(&mut self, cluster: &impl Cluster, setback: Setback) -> Result<(), Error> {
+        // A mover keeps its patience after an error, so the abort of an overdue attempt counts too.
+        if matches!(setback, Setback::Aborted) {
+            self.patience_ms = MAX_PATIENCE_MS.min(2 * self.patience_ms);
+        }
         if cluster.is_overdue() {
             return Err(setback.into_error());
         }
@@ -60,7 +70,7 @@ impl Attempts {
                 cluster.memory(|memory| memory.skip_to(number));
             }
             Setback::Lost(_) => refresh(cluster).await,
-            Setback::Aborted => self.patience_ms = MAX_PATIENCE_MS.min(2 * self.patience_ms),
+            Setback::Aborted => {}
             Setback::Changed => self.conflicts += 1,
             Setback::Refused(..) | Setback::Final(_) => return Err(setback.into_error()),
         }
@@ -127,10 +137,10 @@ impl Prepared {
         }
         let groups = prepares.iter().map(|(group, _)| *group).collect();
         let mut prepared = Prepared { id, groups, home, votes: Vec::new() };
-        let results = match attempts.queues() {
-            true => queue(cluster, &prepares).await,
-            false => cluster.call(prepares.iter().map(call_of).collect()).await,
-        };
+        // Moves exclude each other in all shards. If two movers asked all shards at once, each would get some of the locks, and both would fail.
+        let is_move = prepares[0].1.moves.is_some();
+        let in_order = if attempts.queues() { prepares.len() } else { usize::from(is_move) };
+        let results = prepare_all(cluster, &prepares, in_order).await;
         for ((group, prepare), result) in prepares.iter().zip(results) {
             match result {
                 Ok(Reply::Vote(vote)) if fits(&vote, prepare) => prepared.votes.push(*vote),
@@ -210,21 +220,28 @@ fn call_of((group, prepare): &(u64, Prepare)) -> (u64, Call) {
     (*group, Call::Step(Step::Prepare(Box::new(prepare.clone()))))
 }
 
-/// Prepares in one group after the other, and waits in each for the earlier transactions. Ends with the first result that is no vote.
-async fn queue(cluster: &impl Cluster, prepares: &[(u64, Prepare)]) -> Vec<Result<Reply, Lost>> {
+/// Prepares in the first `in_order` groups one after the other, and then in the rest at once. A prepare that queues waits for the earlier transactions.
+/// If one of the first groups does not vote, the later groups are not asked, and get its result.
+async fn prepare_all(
+    cluster: &impl Cluster,
+    prepares: &[(u64, Prepare)],
+    in_order: usize,
+) -> Vec<Result<Reply, Lost>> {
     let mut results = Vec::new();
-    while let Some((group, call)) = prepares.get(results.len()).map(call_of) {
-        match call_one(cluster, group, call).await {
+    while let Some(next @ (group, prepare)) = prepares[..in_order].get(results.len()) {
+        match call_repeating(cluster, vec![call_of(next)]).await.remove(0) {
             Ok(Reply::Refused(StoreError::Shard(ShardError::Locked(holder))))
-                if !cluster.is_overdue() =>
+                if prepare.queues && !cluster.is_overdue() =>
             {
-                wait_for(cluster, group, holder).await;
+                wait_for(cluster, *group, holder).await;
             }
             result @ Ok(Reply::Vote(_)) => results.push(result),
-            result => {
-                results.resize(prepares.len(), result);
-            }
+            result => results.resize(prepares.len(), result),
         }
+    }
+    let rest = &prepares[results.len()..];
+    if !rest.is_empty() {
+        results.extend(call_repeating(cluster, rest.iter().map(call_of).collect()).await);
     }
     results
 }

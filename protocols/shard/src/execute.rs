@@ -7,7 +7,7 @@ use crate::{Call, Cluster, Error, Lost};
 use bytes::Bytes;
 use quorate_base::mutant;
 use quorate_store::shard::{
-    Lock, Part, Peek, Prepare, Query, Reply, ShardError, ShardSet, Step, between,
+    FIRST_KEY, Lock, Part, Peek, Prepare, Query, Reply, ShardError, ShardSet, Step, between,
 };
 use quorate_store::{
     Answer, Fence, KeyRange, KeyValue, OperationId, OperationRecord, Range, ShardMap, StoreError,
@@ -46,21 +46,24 @@ struct Route {
     shards: ShardSet,
     /// The group of each shard in `shards`.
     groups: Vec<u64>,
-    /// The group that has the first key, and with it the record of the operation id.
+    /// The first key. For a range it is the lower bound, whether that key exists or not.
+    first: Bytes,
+    /// The group that owns the first key, and with it the record of the operation id.
     home: u64,
 }
 
 impl Route {
     fn of(cluster: &impl Cluster, locks: &[Lock]) -> Result<Route, Setback> {
         let (map, all) = (cluster.memory(|memory| memory.map().clone()), cluster.groups());
-        let mut owners = locks.iter().map(|lock| map.owners(&lock.range));
-        let first = owners.next().unwrap_or(ShardSet::of(0));
-        let shards = ShardSet(owners.fold(first.0, |all, some| all | some.0));
+        let first = locks.first().map_or(FIRST_KEY, |lock| lock.range.key.clone());
+        let home = map.owner(&first);
+        let owners = locks.iter().map(|lock| map.owners(&lock.range));
+        let shards = ShardSet(owners.fold(ShardSet::of(home).0, |all, some| all | some.0));
         if map.epoch == 0 || !ShardSet::first(all.len() as u32).covers(shards) {
             return Err(Setback::no_such_shard());
         }
         let groups = shards.iter().map(|shard| all[shard as usize]).collect();
-        Ok(Route { map, shards, groups, home: all[first.0.trailing_zeros() as usize] })
+        Ok(Route { map, shards, groups, first, home: all[home as usize] })
     }
 }
 
@@ -192,12 +195,18 @@ async fn with_locks(
     route: &Route,
     attempts: &Attempts,
 ) -> Result<Outcome, Setback> {
-    let prepare = |part: &Part| Prepare {
-        part: part.clone(),
-        fences: request.fences.clone(),
-        ..Prepare::default()
+    let prepare = |(group, part): (&u64, &Part)| {
+        let mut part = part.clone();
+        // A repeat looks for the operation id at the owner of the first key. A lock on a range does not prove that the home owns that key, but this read does.
+        if *group == route.home && request.operation.is_some() {
+            let range = KeyRange::single(route.first.clone());
+            if !part.locks().iter().any(|lock| lock.range == range) {
+                part.reads.push(Range { range, count_only: true, ..Range::default() });
+            }
+        }
+        (*group, Prepare { part, fences: request.fences.clone(), ..Prepare::default() })
     };
-    let prepares = route.groups.iter().copied().zip(plan.parts.iter().map(prepare)).collect();
+    let prepares = route.groups.iter().zip(&plan.parts).map(prepare).collect();
     let prepared = Prepared::new(cluster, attempts, route.home, prepares).await?;
     let decided = plan.decide(&prepared.votes).map_err(Error::Refused);
     let (answer, chosen) =

@@ -19,11 +19,12 @@
 //! - **Finish** is one step in each other shard. When all have finished, the home forgets the decision.
 //! - Whoever has waited too long for a lock asks the home, which aborts the transaction unless it has committed. The leader of each shard does the same for old
 //!   locks that nobody meets ([`Sweeper`]).
+//! - A call without a reply is repeated twice before the attempt fails. Only a transaction in one shard is never sent again, because a copy would be applied again.
 //! - A read of several shards takes no locks. It reads, and then checks that nothing has changed.
 //! - A transaction that meets a lock releases its own locks and waits. After six such attempts it *queues*: it visits the shards in their order and keeps its
 //!   place in each. The order rules out deadlocks.
 //! - A transaction that requires an old version of a key, and has no branch for failure, fails without locks.
-//! - Every shard checks that it owns the keys of a request, so a coordinator can use an old map. A move ([`reshard`]) is a transaction of all shards that changes
+//! - Every shard checks that it owns the keys of a request, so a coordinator can use an old map. A move ([`Mover`]) is a transaction of all shards that changes
 //!   some keys and the map together.
 //!
 //! # Left out, and what that costs
@@ -54,6 +55,6 @@ pub use balance::{Led, leader_moves};
 pub use cluster::{Call, Cluster, Error, Lost, Memory, statuses};
 pub use commit::PATIENCE_MS;
 pub use execute::{Outcome, Request, execute, page};
-pub use reshard::{Goal, may_retire, reshard};
+pub use reshard::{Goal, Mover, may_retire};
 pub use sweep::{Chore, Sweeper};
 pub use watch::{Position, Watch};

@@ -19,4 +19,6 @@ quorate_base::mutants! {
         "An empty shard is deleted while it has a decision that another shard needs.";
     SHARD_981_OWN_WRITE_LOOKS_LIKE_A_CONFLICT = 981, "shards", "strictly-serializable, applied-once",
         "A repeated transaction fails because of the version that its first attempt has made.";
+    SHARD_982_RANGE_ASKS_OLD_OWNERS = 982, "shards", "strictly-serializable",
+        "A coordinator with an old map misses the keys of a range that have moved to another shard of the same transaction.";
 }

@@ -1,6 +1,7 @@
 //! Divides a transaction into the parts of its shards, and makes its answer from their votes.
 
 use crate::Error;
+use quorate_base::mutant;
 use quorate_store::shard::{Found, Lock, Part, ShardSet, Vote};
 use quorate_store::{
     Answer, Compare, KeyRange, Range, RangeAnswer, ShardMap, SortOrder, SortTarget, StoreError,
@@ -122,7 +123,8 @@ impl Planner<'_> {
             (part, list.len() - 1)
         };
         // The map may be old, and a shard checks only that the transaction has all owners of a range. So each part gets every range.
-        let shards = if range.is_single() { self.map.owners(range) } else { self.shards };
+        let asks_owners = range.is_single() || mutant!(SHARD_982_RANGE_ASKS_OLD_OWNERS);
+        let shards = if asks_owners { self.map.owners(range) } else { self.shards };
         shards.iter().map(add).collect()
     }
 

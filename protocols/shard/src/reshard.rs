@@ -32,27 +32,42 @@ pub struct Goal {
     pub page_keys: u64,
 }
 
-/// Moves the next page of keys towards a goal, or gives a new keyspace its first map. Returns `start` for the next call, or `None` at the end of the keys.
-///
-/// A pass leaves pinned tags behind. A later pass, which begins with [`FIRST_KEY`] again, moves those that are not pinned any more.
-///
-/// # Errors
-/// The page has not moved, or its outcome is unknown. The call can be repeated in both cases.
-pub async fn reshard(
-    cluster: &impl Cluster,
-    goal: &Goal,
-    start: &Bytes,
-) -> Result<Option<Bytes>, Error> {
-    let mut attempts = Attempts::new();
-    loop {
-        match attempt(cluster, goal, start, &attempts).await {
-            Ok(next) => return Ok(next),
-            // Clients have added keys to the page since it was measured.
-            Err(Setback::Refused(_, StoreError::Shard(ShardError::TooLarge(_)))) => {
-                attempts.recover(cluster, Setback::Changed).await?;
-            }
-            Err(setback) => attempts.recover(cluster, setback).await?,
-        }
+/// Moves the keys of one keyspace, and remembers what it has learned from one page to the next.
+#[derive(Debug)]
+pub struct Mover {
+    /// The key at which this pass over the keys continues, unless the map names one.
+    start: Bytes,
+    attempts: Attempts,
+}
+
+impl Default for Mover {
+    fn default() -> Mover {
+        Mover { start: FIRST_KEY, attempts: Attempts::new() }
+    }
+}
+
+impl Mover {
+    /// Moves the next page of keys towards a goal, or gives a new keyspace its first map. Returns false at the end of the keys.
+    ///
+    /// A pass leaves pinned tags behind. The call after its end begins another pass, which moves the tags that are not pinned any more.
+    ///
+    /// # Errors
+    /// The page has not moved, or its outcome is unknown. The call can be repeated in both cases.
+    pub async fn advance(&mut self, cluster: &impl Cluster, goal: &Goal) -> Result<bool, Error> {
+        let next = loop {
+            let setback = match attempt(cluster, goal, &self.start, &self.attempts).await {
+                Ok(next) => break next,
+                // Clients have added keys to the page since it was measured.
+                Err(Setback::Refused(_, StoreError::Shard(ShardError::TooLarge(_)))) => {
+                    Setback::Changed
+                }
+                Err(setback) => setback,
+            };
+            self.attempts.recover(cluster, setback).await?;
+        };
+        self.attempts.turn_page();
+        self.start = next.clone().unwrap_or(FIRST_KEY);
+        Ok(next.is_some())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Ends transactions: after their clients were answered, and after their coordinators have died.
 
-use crate::cluster::call_one;
+use crate::cluster::call_repeating;
 use crate::{Call, Cluster, Lost};
 use quorate_base::{Instant, mutant};
 use quorate_store::shard::{Decision, Holder, Reply, Shard, Share, Step, TransactionId};
@@ -31,17 +31,16 @@ impl Chore {
     pub async fn run(self, cluster: &impl Cluster) {
         match self {
             Chore::Abort { id, groups } => {
-                cluster
-                    .call(groups.into_iter().map(|group| finish(group, id, None)).collect())
-                    .await;
+                let calls = groups.into_iter().map(|group| finish(group, id, None)).collect();
+                call_repeating(cluster, calls).await;
             }
             Chore::Finish { id, home, shares } => {
                 let others = shares.into_iter().filter(|share| share.group != home);
                 let calls = others.map(|share| finish(share.group, id, Some(share))).collect();
-                let results = cluster.call(calls).await;
+                let results = call_repeating(cluster, calls).await;
                 let is_done = |result| matches!(result, Ok(Reply::Done) | Err(Lost::Deleted));
                 if results.into_iter().all(is_done) || mutant!(SHARD_968_DECISION_FORGOTTEN_EARLY) {
-                    cluster.call(vec![(home, Call::Step(Step::Forget { id }))]).await;
+                    call_repeating(cluster, vec![(home, Call::Step(Step::Forget { id }))]).await;
                 }
             }
             Chore::Resolve { group, holder } => _ = resolve(cluster, group, holder).await,
@@ -52,13 +51,14 @@ impl Chore {
 /// Ends a transaction in a group as its home decides. Returns whether that has worked.
 pub(crate) async fn resolve(cluster: &impl Cluster, group: u64, holder: Holder) -> bool {
     let id = holder.id;
-    let share = match call_one(cluster, holder.home, Call::Step(Step::Inquire { id })).await {
+    let inquiry = vec![(holder.home, Call::Step(Step::Inquire { id }))];
+    let share = match call_repeating(cluster, inquiry).await.remove(0) {
         Ok(Reply::Committed(shares, _)) => shares.into_iter().find(|share| share.group == group),
         // A shard is deleted only when it has no decisions.
         Ok(Reply::Aborted) | Err(Lost::Deleted) => None,
         Ok(_) | Err(_) => return false,
     };
-    cluster.call(vec![finish(group, id, share)]).await == [Ok(Reply::Done)]
+    call_repeating(cluster, vec![finish(group, id, share)]).await == [Ok(Reply::Done)]
 }
 
 /// Finds the old intents and decisions of one shard. Every replica keeps a sweeper, so that a new leader knows the ages. Only the leader runs the chores.

@@ -7,7 +7,7 @@ use crate::cluster::{Setback, ask_each, call_all, newest_map, take};
 use crate::commit::Attempts;
 use crate::{Cluster, Error};
 use quorate_base::mutant;
-use quorate_store::shard::{Changes, LogPosition, MAX_SHARDS, Query, Reply};
+use quorate_store::shard::{Changes, LogPosition, MAX_SHARDS, Query, Reply, Status};
 use quorate_store::{Event, KeyRange, codec};
 
 /// The place of a watch in the history of a sharded keyspace.
@@ -40,9 +40,12 @@ impl Position {
         let groups = groups.get(..map.count() as usize).ok_or_else(Setback::no_such_shard)?;
         let calls = ask_each(groups, &Query::Status);
         let statuses = call_all(cluster, calls, take!(Reply::Status(it) => it)).await?;
-        if map.epoch == 0 || statuses.iter().any(|status| status.map.epoch < map.epoch) {
+        // All shards must show one epoch. Otherwise a key could move between two of the answers, and the watch would miss its changes in the new shard.
+        let is_even = |first: &&Status| statuses.iter().all(|it| it.map.epoch == first.map.epoch);
+        let map = statuses.first().filter(is_even).map(|first| &first.map);
+        let Some(map) = map.filter(|map| map.count() as usize == groups.len()) else {
             return Err(Setback::no_such_shard());
-        }
+        };
         let next = statuses.iter().map(|status| (status.revision + 1, 0)).collect();
         Ok(Position { epoch: map.epoch, next })
     }

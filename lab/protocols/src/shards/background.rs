@@ -5,7 +5,11 @@ use super::judge::{check_cut, require};
 use super::members::creation;
 use super::tasks::Sim;
 use bytes::Bytes;
-use quorate_shard::{Call, Cluster, Lost, Position, Request, Watch, execute, may_retire, reshard};
+use quorate_base::Dice;
+use quorate_shard::{
+    Call, Cluster, Lost, Mover, PATIENCE_MS, Position, Request, Sweeper, Watch, execute, may_retire,
+};
+use quorate_sim::latency::Latency;
 use quorate_snapshot::cut::KnownCut;
 use quorate_store::shard::{FIRST_KEY, Intent, Reply, ShardError};
 use quorate_store::{
@@ -22,7 +26,7 @@ use std::time::Duration;
 type Expected = Rc<RefCell<BTreeMap<Bytes, RangeInclusive<usize>>>>;
 
 /// Starts all other tasks, and ends the run when the keyspace is at rest.
-pub(super) async fn conduct(sim: Sim, clients: u64) {
+pub(super) async fn conduct(sim: Sim, clients: u64, latency: Latency) {
     // Two members may both believe that they lead group 0.
     (0..2).for_each(|_| sim.spawn(move_keys(sim.clone())));
     open_accounts(&sim).await;
@@ -45,7 +49,7 @@ pub(super) async fn conduct(sim: Sim, clients: u64) {
         since = if sim.is_peaceful() { since } else { sim.state().now };
         sim.sleep(200).await;
     }
-    abandon_locks(&sim).await;
+    abandon_locks(&sim, lock_limit(latency)).await;
     while !is_at_rest(&sim, &expected) {
         sim.sleep(500).await;
         let mut state = sim.state();
@@ -74,8 +78,18 @@ fn is_at_rest(sim: &Sim, expected: &Expected) -> bool {
         && state.record.changes.iter().all(is_watched)
 }
 
+/// The time within which the locks of a dead coordinator must end: 1 s, unless the network is too slow for that.
+///
+/// A sweeper waits for the patience and for its next sweep. Then it needs a message to the home and one back. Each may be the slowest of 1,000 messages.
+fn lock_limit(latency: Latency) -> Duration {
+    let mut dice = Dice::new(0);
+    let slowest = (0..1_000).map(|_| latency.draw(&mut dice)).max().unwrap_or_default();
+    let needed = Duration::from_millis(PATIENCE_MS) + Sweeper::INTERVAL + 2 * slowest;
+    needed.max(Duration::from_secs(1))
+}
+
 /// Kills a coordinator that has all its locks, and measures how long they stay.
-async fn abandon_locks(sim: &Sim) {
+async fn abandon_locks(sim: &Sim, limit: Duration) {
     let success = (0..8).map(|number| put(format!("p{number}"), String::new())).collect();
     let request = Request { txn: Txn { success, ..Txn::default() }, ..Request::default() };
     let mut reach = sim.reach().await;
@@ -95,8 +109,7 @@ async fn abandon_locks(sim: &Sim) {
             return state.counted.push("abandoned locks");
         }
         let waited = state.now.since(died);
-        state
-            .check(require(waited < Duration::from_secs(1), "locks-end", || format!("{waited:?}")));
+        state.check(require(waited < limit, "locks-end", || format!("{waited:?}")));
     }
 }
 
@@ -120,7 +133,7 @@ async fn alter(sim: Sim) {
 
 /// Does what the leader of group 0 does in the server, but without the pause before shards are deleted.
 async fn move_keys(sim: Sim) {
-    let mut start = FIRST_KEY;
+    let mut mover = Mover::default();
     loop {
         let reach = sim.reach().await;
         let goal = reach.goal();
@@ -129,13 +142,9 @@ async fn move_keys(sim: Sim) {
             sim.sleep(1).await;
             continue;
         }
-        match reach.run(reshard(&reach, &goal, &start)).await {
-            Some(Ok(Some(next))) => {
-                sim.count("pages of moves");
-                start = next;
-            }
-            Some(Ok(None)) => {
-                start = FIRST_KEY;
+        match reach.run(mover.advance(&reach, &goal)).await {
+            Some(Ok(true)) => sim.count("pages of moves"),
+            Some(Ok(false)) => {
                 if reach.run(may_retire(&reach, &goal)).await == Some(true) {
                     let (id, generation) = (goal.groups[0], goal.generation);
                     sim.state().change_catalogue(KeyspaceChange::Retire { id, generation });

@@ -36,6 +36,12 @@ fn get(range: KeyRange) -> TxnOp {
     TxnOp::Range(Range { range, ..Range::default() })
 }
 
+/// Reads one key. A key that is only a tag is read as the range of that tag, so that transactions mix single keys and ranges.
+fn get_key(key: &str) -> TxnOp {
+    let range = if key.ends_with('}') { KeyRange::prefix } else { KeyRange::single };
+    get(range(key.to_owned()))
+}
+
 /// The condition that a key has not changed since it was read.
 fn unchanged(key: &str, read: &KeyValue) -> Compare {
     let (range, target) = (KeyRange::single(key.to_owned()), CompareTarget::Mod(read.mod_revision));
@@ -116,8 +122,11 @@ impl Client {
     fn keys(&self, subject: Subject) -> Vec<String> {
         let first = self.sim.state().record.histories[subject as usize].len() as u64 / 100;
         let (start, count) = (self.sim.below(5), 1 + self.sim.below(3));
-        // The two kinds of keys alternate in the order of keys, before and after the accounts.
-        let name = |key: u64| format!("{}{key}.{}", ["a", "z"][key as usize % 2], subject as usize);
+        // Lists and registers alternate in the order of keys, before and after the accounts. Every third key is a tag.
+        let name = |key: u64| {
+            let (before, after) = [("a", ""), ("z", ""), ("{", "}")][key as usize % 3];
+            format!("{before}{key}.{}{after}", subject as usize)
+        };
         (start..start + count).map(|at| name(first + at % 5)).collect()
     }
 
@@ -176,7 +185,7 @@ impl Client {
     }
 
     async fn read(&mut self, keys: &[String]) -> Result<Vec<KeyValue>, Kind> {
-        let success = keys.iter().map(|key| get(KeyRange::single(key.clone()))).collect();
+        let success = keys.iter().map(|key| get_key(key)).collect();
         self.send(Txn { success, ..Txn::default() }, Vec::new()).await.map(pairs)
     }
 
@@ -212,7 +221,7 @@ impl Client {
     async fn use_registers(&mut self) {
         let (keys, value) = (self.keys(Subject::Registers), self.unique());
         let (read, written) = keys.split_at(self.sim.below(keys.len() as u64 + 1) as usize);
-        let reads = read.iter().map(|key| get(KeyRange::single(key.clone())));
+        let reads = read.iter().map(|key| get_key(key));
         let success = reads.chain(written.iter().map(|key| put(key.clone(), value.to_string())));
         let steps = |found: &[KeyValue]| {
             let found = |at: usize| found.get(at).and_then(|pair| numbers(&pair.value).next());

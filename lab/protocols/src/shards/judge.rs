@@ -12,7 +12,7 @@
 //! | `scans-are-complete` | the pages of a scan have each key once, in order |
 //! | `watch-without-gap` | a watch gets the changes of each key once, in order |
 //! | `money-is-conserved` | the accounts and the committed intents in a cut have the initial total |
-//! | `locks-end` | the locks of a dead coordinator are gone after 1 s |
+//! | `locks-end` | the locks of a dead coordinator are gone after 1 s, or after one slow round trip more than their patience |
 //! | `liveness` | after the faults, all intents and decisions end, moves complete, and the watch catches up |
 
 use super::clients::{ACCOUNTS, TOTAL, first_number};

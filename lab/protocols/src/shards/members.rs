@@ -283,7 +283,7 @@ impl State {
             false if group.leader == node && group.is_open => None,
             false => Some(Lost::NotSent("the member does not lead".to_owned())),
         };
-        // The server sends a call once. Here every step but `Apply` can come again, because the protocol is meant to bear that.
+        // The server's connections deliver a call once. Here every step but `Apply` can arrive again, because the protocol must tolerate that.
         let may_repeat = !matches!(call, Call::Step(Step::Apply { .. }));
         match (self.deliveries[number], refusal) {
             (Delivery::None, Some(lost)) => {

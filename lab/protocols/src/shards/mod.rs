@@ -128,7 +128,8 @@ impl Workload for ShardsLab {
 
     fn load(plan: &Plan, dice: &mut Dice) -> Executor {
         let executor = Executor::new(State::new(plan.nodes, dice.fork(0)));
-        executor.sim.spawn(background::conduct(executor.sim.clone(), plan.clients + 3));
+        let sim = executor.sim.clone();
+        executor.sim.spawn(background::conduct(sim, plan.clients + 3, plan.latency));
         executor
     }
 

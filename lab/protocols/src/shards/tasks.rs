@@ -13,7 +13,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 /// A request ends after this time, as in the server.
-const REQUEST_TIME: Duration = Duration::from_secs(4);
+const REQUEST_TIME: Duration = Duration::from_millis(3_500);
 
 pub(super) type Task = Pin<Box<dyn Future<Output = ()>>>;
 

@@ -1,6 +1,7 @@
 //! Sharded keyspaces.
 
 use quorate_protocols::shards::ShardsLab;
+use quorate_sim::latency::Latency;
 use quorate_sim::plain::Plain;
 use quorate_sim::runner;
 use quorate_sim::swarm::{Plan, Sabotage};
@@ -28,6 +29,16 @@ fn transactions_are_strictly_serializable_while_keys_move_under_all_faults() {
     ];
     for (what, least) in least {
         assert!(total.get(what) >= Some(&least), "too few {what}: {total:?}");
+    }
+}
+
+/// These seeds have up to 16 shards, and calls that time out after 300 ms. About one round trip in ten is slower, so most rounds over all shards lack a reply.
+#[test]
+fn moves_end_on_the_slowest_network() {
+    for seed in [6_316, 30_582] {
+        let latency = Latency::LogNormal { median: 20_000, sigma: 1_500 };
+        let plan = Plan { latency, ..Plan::draw(seed, 5, Sabotage::None) };
+        runner::run::<Plain<ShardsLab>>(plan).unwrap_or_else(|failure| panic!("{failure}"));
     }
 }
 

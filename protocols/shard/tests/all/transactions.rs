@@ -3,13 +3,13 @@
 use bytes::Bytes;
 use quorate_base::Dice;
 use quorate_shard::{
-    Call, Chore, Cluster, Error, Goal, Lost, Memory, Request, execute, page, reshard,
+    Call, Chore, Cluster, Error, Goal, Lost, Memory, Mover, Request, execute, page, statuses,
 };
-use quorate_store::shard::{Codec, FIRST_KEY, Reply};
+use quorate_store::shard::{Codec, Reply};
 use quorate_store::{
     Action, Answer, Applier, Command, Compare, CompareResult, CompareTarget, Delete, KeyRange,
-    KeyValue, MemEngine, OpId, Options, Put, Range, SortOrder, SortTarget, StoreError, Txn, TxnOp,
-    validate,
+    KeyValue, MemEngine, OpId, OperationId, Options, Put, Range, SortOrder, SortTarget, StoreError,
+    Txn, TxnOp, validate,
 };
 use std::cell::RefCell;
 use std::pin::pin;
@@ -183,7 +183,7 @@ fn shards_answer_as_one_store_does_while_their_number_changes() {
                 assert_eq!(scan(&cluster, dice.between(1, 9)), all, "seed {seed}");
             }
             if round % 8 == 0 {
-                finish(reshard(&cluster, &goal, &FIRST_KEY)).unwrap();
+                finish(Mover::default().advance(&cluster, &goal)).unwrap();
             }
             let request = Request { txn: txn(dice, 0), ..Request::default() };
             if validate::check_txn(&request.txn, 128).is_err() {
@@ -201,4 +201,44 @@ fn shards_answer_as_one_store_does_while_their_number_changes() {
         }
     }
     assert!(compared > 2_000, "only {compared} transactions were compared");
+}
+
+#[test]
+fn a_transaction_that_begins_with_a_range_is_applied_once_although_its_first_attempt_had_an_old_map()
+ {
+    let stores = RefCell::new((0..GROUPS).map(|_| fresh()).collect());
+    let cluster = Direct { stores, memory: RefCell::new(Memory::new(1)) };
+    let mut goal = Goal { shards: 2, generation: 0, groups: cluster.groups(), page_keys: 1 };
+    finish(Mover::default().advance(&cluster, &goal)).unwrap();
+    let run = |success, operation| {
+        let txn = Txn { success, ..Txn::default() };
+        finish(execute(&cluster, &Request { txn, operation, ..Request::default() }))
+    };
+    let put = |key: String| TxnOp::Put(Put { key: key.into(), ..Put::default() });
+    let read = |range| TxnOp::Range(Range { range, ..Range::default() });
+    let tags: Vec<_> = (0..12).map(|number| format!("{{{number}}}")).collect();
+    run(tags.iter().cloned().map(put).collect(), None).unwrap();
+
+    (goal.shards, goal.generation) = (3, 1);
+    let (mut mover, mut client, mut has_more) = (Mover::default(), 0, true);
+    while has_more {
+        let old = cluster.memory(|memory| memory.map().clone());
+        has_more = finish(mover.advance(&cluster, &goal)).unwrap();
+        let new = finish(statuses(&cluster, &[0])).remove(0).unwrap().map;
+        for tag in &tags {
+            client += 1;
+            let writes = (0..12).map(|number| put(format!("a{number}")));
+            let success: Vec<_> =
+                std::iter::once(read(KeyRange::prefix(tag.clone()))).chain(writes).collect();
+            let id = OperationId { user: 0, client, sequence: 1, received: 1, request: 0 };
+            for (origin, map) in [(2 * client, &old), (2 * client + 1, &new)] {
+                cluster.memory.replace(Memory::new(origin));
+                cluster.memory(|memory| memory.learn(map));
+                // The repeat fails, because it cannot return what the first attempt has read.
+                _ = run(success.clone(), Some(id));
+            }
+            let (pairs, _) = finish(page(&cluster, &KeyRange::prefix("a0"), 1, true)).unwrap();
+            assert_eq!(pairs[0].version, client as i64, "with the tag {tag}");
+        }
+    }
 }

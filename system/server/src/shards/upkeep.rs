@@ -10,7 +10,7 @@ use crate::service::Service;
 use quorate_base::NodeId;
 use quorate_host::{GroupId, Host};
 use quorate_node::placement::Placement;
-use quorate_shard::{Call, Cluster, Goal, Led, Sweeper, leader_moves, may_retire, statuses};
+use quorate_shard::{Call, Cluster, Goal, Led, Mover, Sweeper, leader_moves, may_retire, statuses};
 use quorate_store::shard::FIRST_KEY;
 use quorate_store::{Action, KeyspaceChange, Keyspaces};
 use std::collections::BTreeMap;
@@ -135,7 +135,7 @@ fn sweep(whole: &Whole, host: &Host, known: Option<Kept>, origin: Instant) -> Ke
 
 /// Gives a keyspace the shards of one generation. Ends when that is done, when the generation is over, or when this member does not lead group 0 any more.
 async fn reach_goal(whole: Whole, generation: u64) {
-    let (service, mut start) = (&whole.service, FIRST_KEY);
+    let (service, mut mover) = (&whole.service, Mover::default());
     loop {
         let directory = service.shards.directory(&service.host);
         let keyspace = directory.catalogue.get(whole.id);
@@ -157,15 +157,14 @@ async fn reach_goal(whole: Whole, generation: u64) {
         }
         let (goal, reach) =
             (Goal { shards, generation, groups, page_keys: PAGE_KEYS }, whole.reach());
-        match quorate_shard::reshard(&reach, &goal, &start).await {
-            Ok(Some(next)) => start = next,
-            Ok(None) => {
+        match mover.advance(&reach, &goal).await {
+            Ok(true) => {}
+            Ok(false) => {
                 let has_pinned =
                     reach.memory(|memory| memory.map().unmoved(&FIRST_KEY, shards).is_some());
                 if !has_pinned && goal.groups.len() == shards as usize {
                     return;
                 }
-                start = FIRST_KEY;
                 sleep(PASS_INTERVAL).await;
                 if may_retire(&whole.reach(), &goal).await {
                     change(service, KeyspaceChange::Retire { id: whole.id, generation }).await;
@@ -208,6 +207,6 @@ async fn spread_leaders(service: &Arc<Service>) {
     let shards: Vec<Led> = groups.into_iter().zip(statuses).filter_map(led).collect();
     let leaders: BTreeMap<u64, u64> = shards.iter().map(|it| (it.group, it.leader)).collect();
     let hand_over = |(group, to)| call_member(service, leaders[&group], group, Call::Lead(to));
-    // The next round sees which of them have worked.
+    // Failures are ignored, because the next round reads the leaders again.
     join_all(leader_moves(shards).into_iter().map(hand_over)).await;
 }
