@@ -27,6 +27,10 @@ pub const BAD_ARGUMENTS: u8 = 128;
 /// The exit code that a shell reports for a program killed by SIGPIPE.
 const BROKEN_PIPE: u8 = 141;
 
+/// The advice after a call whose outcome is unknown.
+const UNKNOWN_WRITE: &str =
+    "If it was a write, it may or may not have been applied: read before you repeat it.";
+
 #[derive(Debug)]
 pub struct Failure {
     pub code: u8,
@@ -51,6 +55,12 @@ impl Failure {
     /// A failed call, with the exit code that the command chooses.
     pub fn call(code: u8, error: &Error) -> Self {
         Self::new(code, describe(error))
+    }
+
+    /// The same failure without the advice for writes, for a command that only reads.
+    pub fn of_read(self) -> Self {
+        let plain = |text: String| text.replace(&format!("\n{UNKNOWN_WRITE}"), "");
+        Self { message: self.message.map(plain), ..self }
     }
 
     /// Prints the message and returns the exit code.
@@ -97,7 +107,7 @@ pub fn describe(error: &Error) -> String {
         Error::ConnectionLost { .. } | Error::Timeout { .. }
             if error.outcome() == Outcome::Unknown =>
         {
-            "If it was a write, it may or may not have been applied: read before you repeat it."
+            UNKNOWN_WRITE
         }
         Error::NotConnected { .. }
         | Error::Server { .. }

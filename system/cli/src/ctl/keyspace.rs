@@ -427,7 +427,12 @@ fn row(keyspace: &KeyspaceInfo) -> Vec<String> {
     let (all, settings) =
         (super::ring::owners(keyspace, 0).len(), keyspace.settings.unwrap_or_default());
     let replicas = match keyspace.replicas.iter().filter(|replica| replica.read_replica).count() {
-        _ if settings.shards > 0 => format!("{}, {} shards", settings.replicas, settings.shards),
+        _ if settings.shards > 0 => {
+            // The cluster may have fewer members than the setting asks for.
+            let shards = keyspace.sharding.iter().flat_map(|sharding| &sharding.shards);
+            let fewest = shards.map(|shard| shard.replicas.len()).min().unwrap_or(all);
+            format!("{fewest}, {} shards", settings.shards)
+        }
         0 => all.to_string(),
         read_replicas => format!("{}+{read_replicas}", all - read_replicas),
     };

@@ -217,7 +217,7 @@ fn block_on(command: impl Future<Output = Result<(), Failure>>) -> ExitCode {
 
 async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result<(), Failure> {
     match command {
-        Command::Get(arguments) => get::run(*arguments, global).await,
+        Command::Get(arguments) => get::run(*arguments, global).await.map_err(Failure::of_read),
         Command::Put(arguments) => put::run(arguments, global).await,
         Command::Del(arguments) => del::run(arguments, global).await,
         Command::History(arguments) => history::run(arguments, global).await,

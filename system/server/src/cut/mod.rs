@@ -44,11 +44,11 @@ pub struct Reader {
 
 /// Where the state of a keyspace at a cut is.
 pub enum Source {
-    /// In this view.
+    /// This member has the state, in this view.
     Here(Arc<View>),
-    /// In the replicas of a leaderless keyspace.
+    /// The replicas of a leaderless keyspace have the state.
     Replicas(Box<Eventual>),
-    /// At another member, if anywhere.
+    /// This member lacks the state. Another member may have it.
     Elsewhere,
 }
 
@@ -129,12 +129,12 @@ impl Reader {
 /// The service.
 pub struct CutService {
     reader: Reader,
-    /// The cuts that other users and the role root may still begin.
+    /// How many more cuts may begin: for users without the role root, and for users with it.
     free: [Arc<Semaphore>; 2],
 }
 
 impl CutService {
-    /// The service, without any cut.
+    /// Creates the service, which holds no cut yet.
     pub fn new(reader: Reader) -> CutService {
         CutService { reader, free: [(); 2].map(|()| Arc::new(Semaphore::new(MAX_CUTS))) }
     }
@@ -190,13 +190,13 @@ impl Cut for CutService {
             while tokio::time::timeout(HeldCut::RENEWAL, open.closed()).await.is_err()
                 && (is_root || begun.elapsed() < MAX_HOLD)
             {
-                // The hold outlasts a few failures. If it ends, the reads say so.
+                // The hold survives a few failed renewals. If it expires, reads at the cut fail.
                 let _ = cut.renew().await;
             }
             drop(permit);
             cut.release().await;
         });
-        // The receiver is still here.
+        // The send cannot fail, because this function still owns the receiver.
         let _ = sender.send(Ok(self.describe(number, &known).await?)).await;
         Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }

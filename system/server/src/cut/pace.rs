@@ -6,13 +6,13 @@
 use quorate_host::Host;
 use std::time::{Duration, Instant};
 
-/// A backup reads during at most one part in so many of the time of all processors.
+/// A backup reads during at most 1/N of the time of all processors, where N is this number.
 const SHARE: u32 = 24;
 
 /// The reader pauses after this much work.
 const STEP: Duration = Duration::from_millis(2);
 
-/// Longer work counts as this much, because most of it was a wait for the disk or for a replica.
+/// The longest work that counts for a pause. Longer work is mostly a wait for the disk or for a replica.
 const MAX_STEP: Duration = Duration::from_millis(25);
 
 /// The pace of one reader.
@@ -47,7 +47,7 @@ impl Pace {
         if has_writes { worked.min(MAX_STEP) * self.factor } else { Duration::ZERO }
     }
 
-    /// Begins the next piece of work. The wait for a slow client is no work.
+    /// Begins the next piece of work. The wait for a slow client does not count as work.
     pub fn resume(&mut self) {
         self.resumed = Instant::now();
     }

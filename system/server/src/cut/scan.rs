@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status};
 
-/// A response has at most so many bytes, and one key more.
+/// A response ends with the key that exceeds this many bytes.
 const RESPONSE_BYTES: usize = 256 << 10;
 
 /// The most keys that are read at once.

@@ -15,7 +15,7 @@ use tonic::{Request, Status};
 /// The writes of committed transactions that a shard has not applied yet.
 #[derive(Default)]
 pub struct Unfinished {
-    /// The keys that they put. The items have no versions.
+    /// The keys that these transactions put. The items have no versions.
     pub puts: BTreeMap<Bytes, pb::Item>,
     deletes: Vec<KeyRange>,
 }

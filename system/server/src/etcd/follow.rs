@@ -30,6 +30,8 @@ pub struct Follow {
     behind: BTreeMap<i64, i64>,
     /// Up to this revision, the other cursors have no changes.
     seen: i64,
+    /// The epoch of the shard's map when the shard was last found to own the ranges.
+    epoch: u64,
 }
 
 impl Follow {
@@ -52,6 +54,7 @@ impl Follow {
             cursors,
             behind: BTreeMap::new(),
             seen: revision,
+            epoch: 0,
         }
     }
 
@@ -88,10 +91,15 @@ impl Follow {
     /// Waits for the next changes. Cancel-safe.
     ///
     /// # Errors
-    /// When the engine fails.
+    /// When the engine fails, or when the keys have moved to another shard.
     pub async fn next(&mut self) -> Result<Followed, Status> {
         loop {
             let view = self.service.view();
+            if view.shard().map.epoch != self.epoch {
+                let mut ranges = self.cursors.values().map(|cursor| &cursor.watch().range);
+                ranges.try_for_each(|range| crate::shards::check_owner(&view, range.into()))?;
+                self.epoch = view.shard().map.epoch;
+            }
             self.take_changes(view.revision());
             let Some((&id, &until)) = self.behind.first_key_value() else {
                 poll_fn(|context| self.index_entry.poll_called(context)).await;

@@ -79,7 +79,7 @@ async fn serve(stream: Stream, security: Security, tls: Option<Arc<ServerTls>>) 
         Some(tls) => Stream::Tls(Box::new(tls.accept(stream).await?.0)),
         None => stream,
     };
-    let answer = service_fn(async |request| Ok::<_, Infallible>(page(&request)));
+    let answer = service_fn(|request| std::future::ready(Ok::<_, Infallible>(page(&request))));
     let mut server = http1::Builder::new();
     let server = server.timer(TokioTimer::new()).keep_alive(false);
     server.serve_connection(TokioIo::new(stream), answer).await.map_err(io::Error::other)

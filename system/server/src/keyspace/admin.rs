@@ -99,7 +99,8 @@ impl KeyspaceService {
             name: members
                 .iter()
                 .find(|member| member.id.0 == id)
-                .map_or_else(String::new, |m| m.name.clone()),
+                // The cluster does not remember the name of a removed member.
+                .map_or_else(|| format!("{id:x}"), |member| member.name.clone()),
             read_replica: match keyspace.id {
                 0 => !self.service.host.is_voter(NodeId(id)),
                 _ => keyspace.read_replicas.contains(&id),
@@ -177,8 +178,13 @@ impl KeyspaceService {
         if name == DEFAULT_KEYSPACE {
             return Ok(self.default_keyspace());
         }
-        let whole = view.keyspaces().find(name).filter(|found| found.shard().1 == 0);
-        whole.cloned().ok_or_else(|| unknown_keyspace(name))
+        // The refusal does not tell whether the keyspace exists, because the caller may have no right to know.
+        if let Some((whole, _)) = name.split_once(['#', '{']) {
+            return Err(Status::invalid_argument(format!(
+                "quorate: {name:?} names one shard, and this call needs a whole keyspace: name {whole:?}. Its description lists the shards"
+            )));
+        }
+        view.keyspaces().find(name).cloned().ok_or_else(|| unknown_keyspace(name))
     }
 }
 

@@ -40,7 +40,7 @@ impl Whole {
 
     /// The number of the shard that has the keys with a tag.
     pub async fn shard_of(&self, tag: &[u8]) -> Result<u32, Status> {
-        // If the first shard does not answer, an old map will do: the shard checks each request.
+        // If the first shard does not answer, an old map is enough, because the shard checks each request.
         self.status(self.id).await;
         let map = self.reach().memory(|memory| memory.map().clone());
         let unknown = || failed(Error::Unavailable("the first shard does not answer".to_owned()));
@@ -92,18 +92,22 @@ impl Whole {
                 start = rest.upper_bound();
             }
         }
-        info.replicas = members(&sharding.shards);
+        let view = self.service.host.catalogue();
+        info.replicas = members(&sharding.shards, |id| view.members().is_removed(id));
         pb::KeyspaceInfo { sharding: Some(sharding), ..info }
     }
 }
 
 /// The members that keep any of the shards.
-fn members(shards: &[pb::ShardInfo]) -> Vec<pb::KeyspaceReplica> {
+fn members(shards: &[pb::ShardInfo], is_removed: impl Fn(u64) -> bool) -> Vec<pb::KeyspaceReplica> {
     let mut all: Vec<_> = shards.iter().flat_map(|shard| &shard.replicas).collect();
     all.sort_by_key(|replica| replica.member);
     let summary = |kept: &[&pb::KeyspaceReplica]| {
         let led = kept.iter().filter(|replica| replica.leads).count();
-        let why = format!("keeps {} of {} shards, and leads {led}", kept.len(), shards.len());
+        let mut why = format!("keeps {} of {} shards, and leads {led}", kept.len(), shards.len());
+        if is_removed(kept[0].member) {
+            why = format!("{why}; {}", kept[0].why);
+        }
         pb::KeyspaceReplica { leads: false, why, ..kept[0].clone() }
     };
     all.chunk_by(|one, other| one.member == other.member).map(summary).collect()

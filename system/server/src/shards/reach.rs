@@ -15,8 +15,9 @@ use std::time::{Duration, Instant};
 /// The pause before a coordinator tries again.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A request ends after this time. Clients wait for 5 s unless they choose otherwise, and should learn the outcome before.
-const REQUEST_TIME: Duration = Duration::from_secs(4);
+/// A request begins no further attempt after this time, so it ends with the first call that times out. Clients wait for 5 s unless they choose otherwise,
+/// and should learn the outcome before.
+const REQUEST_TIME: Duration = serve::CALL_TIME;
 
 /// The answer to a call of another member.
 struct Response {

@@ -14,10 +14,10 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 /// How long a step or a query may take. This is enough for an election.
-const CALL_TIME: Duration = Duration::from_millis(3_500);
+pub(super) const CALL_TIME: Duration = Duration::from_millis(3_500);
 /// How long a poll for changes waits.
 const POLL_TIME: Duration = Duration::from_secs(2);
-/// The steps of one log entry end with the one that exceeds this many bytes or this number.
+/// A log entry takes no further step when it has this many bytes or this many steps.
 const ENTRY: (u64, usize) = (256 << 10, 256);
 
 type Waiting = oneshot::Sender<Result<Reply, Lost>>;
@@ -26,7 +26,7 @@ type Waiting = oneshot::Sender<Result<Reply, Lost>>;
 #[derive(Default)]
 pub struct Outbox {
     steps: Vec<(Step, Waiting)>,
-    /// A task will propose them.
+    /// A task that proposes the steps is already spawned.
     is_scheduled: bool,
 }
 
@@ -61,7 +61,7 @@ pub(super) async fn call(service: &Arc<Service>, host: &Host, call: Call) -> Res
             }
         }
     };
-    // An await ends by itself, and must do so first.
+    // An `Await` has its own time-out, which must expire before this one.
     let ended = timeout(limit + Duration::from_millis(100), work).await;
     ended.unwrap_or_else(|_| Err(lost(host, &Failure::Timeout)))
 }
@@ -108,7 +108,7 @@ async fn poll(service: &Service, host: &Host, mut query: Query) -> Result<Reply,
         }
         *from = changes.next;
         if tokio::time::timeout_at(deadline, changed.changed()).await.is_err() {
-            // A replica without a leader would be silent for ever.
+            // A replica without a leader gets no changes. The read index turns that silence into an error.
             host.read_index().await.map_err(|failure| lost(host, &failure))?;
             return Ok(reply);
         }

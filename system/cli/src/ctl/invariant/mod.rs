@@ -55,7 +55,7 @@ struct Totals {
     sum: Number,
     min: Option<Number>,
     max: Option<Number>,
-    /// Why the selection has only a count.
+    /// Why the selection has no sum, minimum or maximum, although it has a count.
     problem: Option<String>,
 }
 

@@ -317,6 +317,11 @@ impl Saving<'_> {
                     true => too_old.push(&keyspace.name),
                     false => return Err(failed(cannot(keyspace, TOO_OLD)).into()),
                 },
+                // No other keyspace can be saved either.
+                Some(Code::PermissionDenied) => {
+                    let why = format!("{}: a snapshot needs the role root", describe(&refusal));
+                    return Err(failed(why).into());
+                }
                 _ => return Err(not_saved(&refusal, cannot(keyspace, &describe(&refusal)))),
             }
         }

@@ -87,32 +87,23 @@ fn read(path: &Path) -> Result<Status, BackupError> {
     };
     let hash = u32::from_be_bytes([sum[0], sum[1], sum[2], sum[3]]);
     let mut reading = |done, all| show("reading", done, all);
+    let of_one = |size, revision, keys, version| Status {
+        hash,
+        size,
+        revision,
+        keys,
+        version,
+        keyspaces: Vec::new(),
+        needs: Vec::new(),
+    };
     Ok(match source {
         Source::Backup(mut file) => {
             let Summary { revision, keys, .. } = file.summary(&mut reading)?;
-            let version = version(MAGIC);
-            Status {
-                hash,
-                size: file.size(),
-                revision,
-                keys,
-                version,
-                keyspaces: Vec::new(),
-                needs: Vec::new(),
-            }
+            of_one(file.size(), revision, keys, version(MAGIC))
         }
         Source::Etcd(file) => {
             let found = file.contents(&mut reading)?;
-            let (revision, keys, version) = (found.revision, found.entries, "etcd".to_owned());
-            Status {
-                hash,
-                size: file.size(),
-                revision,
-                keys,
-                version,
-                keyspaces: Vec::new(),
-                needs: Vec::new(),
-            }
+            of_one(file.size(), found.revision, found.entries, "etcd".to_owned())
         }
         Source::Cluster(mut file) => {
             let keyspaces = read_keyspaces(&mut file, &mut reading)?;

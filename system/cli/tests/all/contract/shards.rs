@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_client::etcd::authpb::permission::Type::Readwrite;
+use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
+use quorate_client::etcd::v3electionpb::{LeaderRequest, LeaderResponse};
 use quorate_client::native::data_client::DataClient;
 use quorate_client::native::{
     DataNewOperationIdRequest, DataScanRequest, DataTransactRequest, Keys, KeyspaceDescribeRequest,
@@ -11,7 +13,7 @@ use quorate_client::native::{
 };
 use quorate_store::ShardMap;
 use rustix::process::Signal;
-use tonic::Status;
+use tonic::{Status, Streaming};
 
 use super::auth::{FLAGS, add_role, add_user, allow, as_user, grant_role, with_root};
 use super::auth_rights::denied;
@@ -106,6 +108,11 @@ async fn a_watch_sees_each_write_once_during_a_move(cluster: &Cluster, shards: u
     printed.unwrap()
 }
 
+async fn observe(client: &Client, election: String) -> Streaming<LeaderResponse> {
+    let request = LeaderRequest { name: election.into() };
+    ElectionClient::new(client.channel()).observe(request).await.unwrap().into_inner()
+}
+
 async fn scanned_in_pages(cluster: &Cluster) -> Vec<String> {
     let data = client_of(cluster).keyspace("o").unwrap().data();
     let mut request =
@@ -171,6 +178,7 @@ async fn keys_move_between_shards_while_clients_use_them() {
     let request = watch_prefix(&tag, 0);
     let mut in_shard =
         client_of(&cluster).keyspace(&format!("o{tag}")).unwrap().watch(request).await.unwrap();
+    let mut observing = observe(&shard, format!("{tag}election")).await;
     assert_eq!(shard.read(&holder).await.unwrap().lease, lease, "the lock has stayed");
     shard.revoke(lease).await.unwrap();
     run(&cluster, &format!("lock unguard {data} --keyspace o")).await.ok();
@@ -180,6 +188,8 @@ async fn keys_move_between_shards_while_clients_use_them() {
         while in_shard.next().await.is_ok_and(|answer| answer.is_some_and(|it| !it.canceled)) {}
     };
     tokio::time::timeout(PATIENCE, cancelled).await.expect("the watch of the former shard ends");
+    let observed = tokio::time::timeout(PATIENCE, observing.message()).await;
+    lacks(observed.expect("the observer of the former shard is told"), "does not own");
     run(&cluster, "keyspace alter o --shards 2").await.ok();
     eventually("the empty shards go", PATIENCE, async || {
         sharding(&cluster).await.shards.len() == 2
@@ -238,7 +248,9 @@ async fn rights_and_limits_hold_in_all_shards() {
     assert!(
         run(&cluster, "keyspace alter plain --shards 2").await.failed(1).contains("created with")
     );
-    assert!(run(&cluster, "keyspace delete o#1 --force").await.failed(1).contains("no keyspace"));
+    for line in ["keyspace delete o#1 --force", "keyspace describe o#1"] {
+        assert!(run(&cluster, line).await.failed(1).contains("names one shard"));
+    }
     let root = with_root(&cluster.client().await).await;
     add_user(&root, "alice", "pw").await;
     add_role(&root, "alice").await;
@@ -248,6 +260,10 @@ async fn rights_and_limits_hold_in_all_shards() {
 
     denied(o.txn(txn([value_is(key(1), "")], [put(key(1), "").op()], [get("secret").op()])).await);
     denied(o.range(range("a", "z")).await);
+    let directory = tempfile::TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    let save = format!("snapshot save --all {}/all --user alice:pw", directory.path().display());
+    let refused = run(&cluster, &save).await.err;
+    assert!(refused.contains("needs the role root") && !refused.contains("--without"), "{refused}");
     let mut native = DataClient::new(o.channel());
     denied(native.scan(DataScanRequest::default()).await);
     denied(native.watch(quorate_client::native::DataWatchRequest::default()).await);

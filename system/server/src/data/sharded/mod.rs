@@ -50,7 +50,7 @@ impl Call {
             DataService(self.whole.service.clone()).transaction(conditions, operations)?;
         self.whole.check(&self.known, &txn, bytes)?;
         let is_version = |compare: &Compare| matches!(compare.target, CompareTarget::Mod(_));
-        // The reads of the other branch only explain a failure, and would make an outdated transaction take locks.
+        // The reads of the failure branch only explain which condition failed. They would make an outdated transaction take locks.
         let is_unexplained = txn.compares.iter().any(is_version)
             && Lock::of_txn(&txn).windows(2).any(|pair| pair[0].range != pair[1].range);
         if is_unexplained {

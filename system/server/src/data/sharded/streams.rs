@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Status};
 
-/// The first number of a continuation. Other kinds of keyspaces have other ones.
+/// The first number of a continuation. It differs from the numbers that other kinds of keyspaces use.
 const FORMAT: u64 = 3;
 /// The most keys of one response to a scan.
 const PAGE_KEYS: u64 = 1_000;
@@ -55,7 +55,7 @@ impl Stream {
         self.authorization.may_read_in(service, *id, (&self.range).into())
     }
 
-    /// The text of a position. It names the keyspace, so that no other keyspace takes it.
+    /// The text of a position. It names the keyspace, so that no other keyspace accepts it.
     fn text(&self, position: &Position) -> String {
         BASE64_URL_SAFE_NO_PAD.encode((self.whole.id, position.clone()).encode())
     }
@@ -80,7 +80,7 @@ fn spawn<T: Send + 'static, F: Future<Output = Result<(), Status>> + Send + 'sta
     Box::pin(ReceiverStream::new(receiver))
 }
 
-/// Opens the stream of a scan. Its position lies before the scan, so a watch from there misses no change.
+/// Opens the stream of a scan. Its position is taken before the scan, so a watch from there misses no change.
 pub async fn scan(
     whole: &Whole,
     request: Request<pb::DataScanRequest>,
