@@ -6,7 +6,7 @@ test("the page is small, needs no other site, and works with the keyboard and in
   const origins = new Set<string>();
   page.on("request", (request) => origins.add(new URL(request.url()).origin));
   await cluster.shell("quorate put a/1 one");
-  await page.goto(cluster.url);
+  await page.goto(new URL(cluster.url).origin);
   await expect(page.getByText("Healthy")).toBeVisible();
   const sizes = await page.evaluate(() =>
     performance.getEntriesByType("resource").map((it) => (it as PerformanceResourceTiming).encodedBodySize),

@@ -181,15 +181,15 @@ export function LoadCharts() {
   });
   const [reads, writes] = [t("Reads"), t("Writes")];
   const rates = [
-    line(t("Failures"), 6, (it) => it.failures || undefined, "1 4"),
     line(reads, 0, (it) => known(it.time, it.reads?.rate)),
     line(writes, 1, (it) => known(it.time, it.writes?.rate)),
+    line(t("Failures"), 6, (it) => it.failures || undefined, "1 4"),
   ];
   const latencies = [
     line(`${reads} p50`, 0, (it) => it.reads?.p50Us || undefined),
-    line("p99", 0, (it) => it.reads?.p99Us || undefined, "3 4"),
+    line(`${reads} p99`, 0, (it) => it.reads?.p99Us || undefined, "3 4"),
     line(`${writes} p50`, 1, (it) => it.writes?.p50Us || undefined),
-    line("p99 ", 1, (it) => it.writes?.p99Us || undefined, "3 4"),
+    line(`${writes} p99`, 1, (it) => it.writes?.p99Us || undefined, "3 4"),
   ];
   return (
     <div class="columns">

@@ -95,7 +95,7 @@ export function Chart({ label, times, series, marks, format }: Props) {
           {cursor !== undefined && <path class="cursor" d={`M${x(times[index] ?? 0)} ${TOP}V${y(0)}`} />}
         </svg>
       </div>
-      <p class="legend">
+      <p class="legend fixed">
         {series.map((line) => (
           <span key={line.name}>
             <svg width="20" height="8" aria-hidden="true">

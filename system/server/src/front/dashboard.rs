@@ -1,7 +1,7 @@
 //! Serves the files of the dashboard. `npm run build` in the directory `dashboard` of the repository makes them.
 
 use super::Front;
-use super::answer::{not_found, only_get, with};
+use super::answer::{not_found, only_get, text, with};
 use super::call_bodies::ResponseBody;
 use bytes::Bytes;
 use flate2::write::GzEncoder;
@@ -59,6 +59,18 @@ pub fn is_from_foreign_page<B>(front: &Front, request: &Request<B>) -> bool {
     let is_own = origin.split_once("://").is_some_and(|(_, rest)| Some(rest) == host);
     let is_named = origin != "*" && front.options.cors.iter().any(|named| named == origin);
     !(is_own || is_named || origins(front).any(|it| it == origin || it == as_advertised))
+}
+
+/// True if a browser asks for a page. Other clients find nothing at the root, as with etcd.
+pub fn is_from_browser<B>(request: &Request<B>) -> bool {
+    request.headers().get(header::ACCEPT).is_some_and(|it| it.as_bytes().starts_with(b"text/html"))
+}
+
+/// Sends a browser to the dashboard.
+pub fn redirect() -> Response<ResponseBody> {
+    let mut response = text(StatusCode::FOUND, "");
+    response.headers_mut().insert(header::LOCATION, HeaderValue::from_static("/dashboard"));
+    response
 }
 
 /// Responds to a request for a path below `/dashboard`.

@@ -89,6 +89,9 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
         }
         return dashboard::answer(front, request.method(), below, request.headers());
     }
+    if path == "/" && front.options.dashboard && dashboard::is_from_browser(&request) {
+        return dashboard::redirect();
+    }
     let is_call = |call: &&str| call.starts_with(OWN) || Rpc::of_path(path).is_some();
     let own = path.strip_prefix('/').filter(is_call);
     let call = path.strip_prefix(GATEWAY).or_else(|| path.strip_prefix(OLD_GATEWAY)).or(own);

@@ -108,4 +108,6 @@ async fn the_dashboard_has_a_strict_policy_and_bad_requests_name_their_limits() 
     }
     let without = Cluster::single(&["--dashboard=false"]).await;
     assert_eq!(look(without.endpoint(0), "/dashboard").await.status, 404);
+    let answer = post(without.endpoint(0), "/quorate.v1.Laboratory/List", "").await;
+    assert!(answer.body.contains("--dashboard=false"), "{answer:?}");
 }
