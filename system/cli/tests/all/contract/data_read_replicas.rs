@@ -54,9 +54,9 @@ async fn roles(cluster: &Cluster) -> Option<[Vec<usize>; 2]> {
     let info = client_of(cluster).keyspace_describe(request).await.ok()?.keyspace?;
     let with_role = |read_replica| {
         let replicas = info.replicas.iter().filter(|it| it.read_replica == read_replica);
-        // A removed member has no name.
+        // A removed member has its id instead of a name.
         replicas
-            .map(|it| Some(it.name.get(1..)?.parse::<usize>().unwrap() - 1))
+            .map(|it| Some(it.name.strip_prefix('n')?.parse::<usize>().unwrap() - 1))
             .collect::<Option<_>>()
     };
     Some([with_role(false)?, with_role(true)?]).filter(|_| !info.moves)
