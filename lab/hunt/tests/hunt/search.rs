@@ -73,7 +73,9 @@ fn what_was_shrunk_breaks_the_same_promise_with_less() {
     let story = fs::read_to_string(directory.join("story.txt")).unwrap();
     assert!(story.contains(&format!("broken: {}", shrunk.found.violation)));
     for page in ["found.html", "shrunk.html"] {
-        assert!(fs::read_to_string(directory.join(page)).unwrap().contains("<canvas"));
+        let html = fs::read_to_string(directory.join(page)).unwrap();
+        let violation = format!(r#""property":"{}""#, found.violation.property);
+        assert!(html.contains(&violation) && html.contains(r#""events":[["#), "{page}");
     }
     fs::remove_dir_all(directory).unwrap();
 }
