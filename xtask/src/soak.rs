@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 14] = [
+const STEPS: [Step; 13] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -61,12 +61,6 @@ const STEPS: [Step; 14] = [
         what: "more than ten million transactions in simulated sharded keyspaces",
         environment: &[("QUORATE_SIM_SEED", "0..45000")],
         command: "cargo test --release -p quorate-protocols --test all shards -- --nocapture",
-    },
-    Step {
-        name: "shard-states",
-        what: "all states of two transactions over two shards, with a lost reply or two inquiries",
-        environment: &[],
-        command: "cargo test --release -p quorate-model --test all shards -- --ignored --nocapture",
     },
     Step {
         name: "values",

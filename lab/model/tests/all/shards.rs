@@ -15,8 +15,7 @@ fn two_transactions_are_atomic_and_serializable_whoever_crashes_or_inquires() {
 }
 
 #[test]
-#[ignore = "takes long; `cargo xtask soak` runs it"]
-fn they_are_also_with_a_lost_reply_or_two_inquiries() {
+fn transactions_are_atomic_and_serializable_with_a_lost_reply_or_two_inquiries() {
     explore_all(ShardBounds { timeouts: 1, ..ShardBounds::SMALL });
     explore_all(ShardBounds { inquiries: 2, ..ShardBounds::SMALL });
 }

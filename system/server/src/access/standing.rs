@@ -119,7 +119,7 @@ impl StreamAuthorization {
     /// Whether the caller currently has the role root.
     ///
     /// # Errors
-    /// The caller is no user any more.
+    /// The user was deleted, its password has changed, or the stream has no user.
     pub fn is_root(&mut self, service: &Service, view: &View) -> Result<bool, Status> {
         self.confirm(service, view)?;
         service.may_enter(&self.known, view, 0)?;
