@@ -5,7 +5,7 @@ use etcd_client::{
     SortTarget, Txn, TxnOp, TxnOpResponse,
 };
 
-use crate::harness::{Cluster, eventually};
+use crate::harness::{Cluster, connect, eventually};
 
 /// The code and text of a gRPC error, as the crate hands it on.
 fn grpc(error: Error) -> String {
@@ -120,12 +120,13 @@ async fn crate_errors_arrive_with_their_code_and_text() {
 
 #[tokio::test]
 async fn crate_maintains() {
-    let mut client = Cluster::shared().client().await;
-    client.put("crate/maintain", "v", None).await.unwrap();
+    // A member answers these calls from its own state. Only the member that has answered the put is sure to have applied it.
+    let mut client = connect(&Cluster::shared().endpoints()[..1]).await;
+    let put = client.put("crate/maintain", "v", None).await.unwrap();
     let status = client.status().await.unwrap();
     assert!(status.version().starts_with("3.7."), "{}", status.version());
     assert!(status.leader() != 0 && status.db_size() > 0 && status.raft_applied_index() > 0);
-    assert!(client.hash_kv(0).await.unwrap().hash_revision() > 1);
+    assert!(client.hash_kv(0).await.unwrap().hash_revision() >= put.header().unwrap().revision());
     client.hash().await.unwrap();
     client.defragment().await.unwrap();
     let mut names = vec![];
