@@ -1,84 +1,13 @@
 //! Random transactions give the same answers over shards as in one store, also while keys move.
 
+use crate::direct::{Direct, GROUPS, apply, finish, fresh};
 use bytes::Bytes;
 use quorate_base::Dice;
-use quorate_shard::{
-    Call, Chore, Cluster, Error, Goal, Lost, Memory, Mover, Request, execute, page, statuses,
-};
-use quorate_store::shard::{Codec, Reply};
+use quorate_shard::{Cluster, Error, Goal, Memory, Mover, Request, execute, page, statuses};
 use quorate_store::{
-    Action, Answer, Applier, Command, Compare, CompareResult, CompareTarget, Delete, KeyRange,
-    KeyValue, MemEngine, OpId, OperationId, Options, Put, Range, SortOrder, SortTarget, StoreError,
-    Txn, TxnOp, validate,
+    Action, Answer, Compare, CompareResult, CompareTarget, Delete, KeyRange, KeyValue, OperationId,
+    Put, Range, SortOrder, SortTarget, Txn, TxnOp, validate,
 };
-use std::cell::RefCell;
-use std::pin::pin;
-use std::task::{Context, Poll, Waker};
-
-const GROUPS: u64 = 8;
-
-fn fresh() -> Applier<MemEngine> {
-    Applier::open(MemEngine::new(), Options::default()).unwrap()
-}
-
-fn apply(store: &mut Applier<MemEngine>, action: Action) -> Result<Answer, StoreError> {
-    let command = Command::new(OpId::default(), action);
-    store.apply(store.applied().0 + 1, 1, Some(&command)).unwrap().unwrap().result
-}
-
-fn finish<T>(future: impl Future<Output = T>) -> T {
-    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(output) => output,
-        Poll::Pending => panic!("no call of this cluster waits"),
-    }
-}
-
-/// Shards that answer at once. Every call and every reply goes through its bytes.
-struct Direct {
-    stores: RefCell<Vec<Applier<MemEngine>>>,
-    memory: RefCell<Memory>,
-}
-
-impl Direct {
-    fn answer(&self, (group, call): (u64, Call)) -> Result<Reply, Lost> {
-        let store = &mut self.stores.borrow_mut()[group as usize];
-        let reply = match Call::decode(call.encode().into()).unwrap() {
-            Call::Step(step) => match apply(store, Action::Shard(vec![step])) {
-                Ok(Answer::Shard(mut replies)) => replies.remove(0),
-                other => panic!("a step was answered with {other:?}"),
-            },
-            Call::Query(query) => store.publish().unwrap().view.query(&query).unwrap(),
-            other => panic!("a single client needs no {other:?}"),
-        };
-        Ok(Reply::decode(reply.encode().into()).unwrap())
-    }
-}
-
-impl Cluster for Direct {
-    fn groups(&self) -> Vec<u64> {
-        (0..GROUPS).collect()
-    }
-
-    fn memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T {
-        work(&mut self.memory.borrow_mut())
-    }
-
-    async fn call(&self, calls: Vec<(u64, Call)>) -> Vec<Result<Reply, Lost>> {
-        calls.into_iter().map(|call| self.answer(call)).collect()
-    }
-
-    fn later(&self, chore: Chore) {
-        finish(chore.run(self));
-    }
-
-    async fn pause(&self) {
-        panic!("a single client has nothing to wait for");
-    }
-
-    fn is_overdue(&self) -> bool {
-        false
-    }
-}
 
 fn pick<T: Clone>(dice: &mut Dice, choices: &[T]) -> T {
     choices[dice.below(choices.len() as u64) as usize].clone()
@@ -169,8 +98,7 @@ fn shards_answer_as_one_store_does_while_their_number_changes() {
     let mut compared = 0;
     for seed in 0..20 {
         let (dice, mut whole) = (&mut Dice::new(seed), fresh());
-        let stores = RefCell::new((0..GROUPS).map(|_| fresh()).collect());
-        let cluster = Direct { stores, memory: RefCell::new(Memory::new(1)) };
+        let cluster = Direct::new();
         let mut goal = Goal { shards: 3, generation: 0, groups: cluster.groups(), page_keys: 2 };
         for round in 0..200 {
             if round % 40 == 39 {
@@ -206,8 +134,7 @@ fn shards_answer_as_one_store_does_while_their_number_changes() {
 #[test]
 fn a_transaction_that_begins_with_a_range_is_applied_once_although_its_first_attempt_had_an_old_map()
  {
-    let stores = RefCell::new((0..GROUPS).map(|_| fresh()).collect());
-    let cluster = Direct { stores, memory: RefCell::new(Memory::new(1)) };
+    let cluster = Direct::new();
     let mut goal = Goal { shards: 2, generation: 0, groups: cluster.groups(), page_keys: 1 };
     finish(Mover::default().advance(&cluster, &goal)).unwrap();
     let run = |success, operation| {
