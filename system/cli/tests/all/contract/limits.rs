@@ -192,6 +192,9 @@ async fn a_key_longer_than_the_engine_can_hold_is_refused() {
 /// applied.
 const FLOOD: usize = 12_000;
 
+/// The client's limit for a call of a flood. The last call waits for all others, and in a debug build they take about 20 s of processor time.
+const FLOOD_LIMIT: Duration = Duration::from_secs(300);
+
 /// A transaction that keeps the applier busy: one write, if 128 times every key turns out to exist. Its answer is
 /// small, so that many of them need no room and wait for each other nowhere but there.
 fn slow() -> TxnRequest {
@@ -238,7 +241,7 @@ async fn flood(client: &Client) -> usize {
 #[tokio::test]
 async fn c35_too_many_requests_waiting_to_be_applied_are_refused() {
     let cluster = Cluster::single(&[]).await;
-    let client = cluster.client().await;
+    let client = Client::patient(cluster.endpoint(0), FLOOD_LIMIT);
     for chunk in 0..100 {
         let ops =
             (0..100).map(|i| put(format!("k{i}/{chunk}"), format!("{}", i * chunk % 97)).op());
