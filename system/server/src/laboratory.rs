@@ -39,11 +39,15 @@ pub struct LaboratoryService {
 
 /// The service for this program. Without a program, every call fails.
 pub fn server(program: Option<PathBuf>) -> LaboratoryServer<LaboratoryService> {
-    let (admitted, running) = (Semaphore::new(1 + MAX_WAITING), Mutex::new(()));
-    LaboratoryServer::new(LaboratoryService { program, admitted, running, list: OnceCell::new() })
+    LaboratoryServer::new(LaboratoryService::new(program))
 }
 
 impl LaboratoryService {
+    fn new(program: Option<PathBuf>) -> LaboratoryService {
+        let (admitted, running) = (Semaphore::new(1 + MAX_WAITING), Mutex::new(()));
+        LaboratoryService { program, admitted, running, list: OnceCell::new() }
+    }
+
     /// Runs one call in a child. Dropping the future kills the child.
     async fn run<Out: Message + Default>(
         &self,
@@ -139,5 +143,37 @@ impl Laboratory for LaboratoryService {
         request: Request<Streaming<pb::LaboratoryCheckRequest>>,
     ) -> Result<Response<pb::LaboratoryResult>, Status> {
         self.run("check", request.into_inner()).await.map(Response::new)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    /// The error of a call whose child runs this shell command.
+    async fn error_of(command: &str) -> Status {
+        let directory = tempfile::tempdir().expect("a directory");
+        let program = directory.path().join("child");
+        std::fs::write(&program, format!("#!/bin/sh\n{command}\n")).expect("it is writable");
+        std::fs::set_permissions(&program, PermissionsExt::from_mode(0o700)).expect("it exists");
+        let request = Request::new(pb::LaboratoryListRequest::default());
+        LaboratoryService::new(Some(program)).list(request).await.expect_err("the child fails")
+    }
+
+    #[tokio::test]
+    async fn a_child_that_crashes_writes_too_much_or_runs_too_long_fails_its_call() {
+        let crashed = error_of("kill -9 $$").await;
+        assert_eq!(crashed.code(), Code::Internal);
+        assert!(crashed.message().contains("SIGKILL"), "{crashed}");
+
+        let large = error_of("exec head -c 17000000 /dev/zero").await;
+        assert_eq!(large.code(), Code::ResourceExhausted);
+        assert!(large.message().contains("the result is larger than 16 MiB"), "{large}");
+
+        tokio::time::pause();
+        let slow = error_of("exec sleep 120").await;
+        assert_eq!(slow.code(), Code::DeadlineExceeded);
+        assert!(slow.message().contains("within 60s"), "{slow}");
     }
 }
