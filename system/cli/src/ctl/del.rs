@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 use quorate_client::etcd::etcdserverpb::DeleteRangeRequest;
 
 use super::answers;
@@ -11,9 +12,10 @@ use super::eventual::{self, Terms, unless_eventual};
 use super::failure::Failure;
 use super::get::interval;
 use super::global::Global;
+use super::output::Format;
 
 /// The time for cancelling the deletion of a range that is given by its two ends.
-const SECOND_THOUGHTS: Duration = Duration::from_secs(2);
+const TIME_TO_CANCEL: Duration = Duration::from_secs(2);
 
 /// Removes the specified key or range of keys [key, range_end)
 #[derive(Debug, Args)]
@@ -21,7 +23,8 @@ const SECOND_THOUGHTS: Duration = Duration::from_secs(2);
   quorate del foo                 prints the number of keys deleted
   quorate del --prefix config/    every key under config/
   quorate del a m --range         the keys from a up to, not including, m
-  quorate del foo --prev-kv       prints what was deleted too")]
+  quorate del foo --prev-kv       prints what was deleted too
+  quorate del foo --if-version 7  exit code 7 if somebody has changed the key since")]
 pub struct Arguments {
     /// The key, and optionally the end of a range (not included)
     #[arg(value_name = "KEY")]
@@ -38,6 +41,9 @@ pub struct Arguments {
     /// Delete a range given by its two ends at once, without a warning
     #[arg(long)]
     range: bool,
+    /// Delete only if the key has this version, as `history` and the dashboard show it. This is etcd's mod_revision
+    #[arg(long, value_name = "VERSION", value_parser = NonEmptyStringValueParser::new(), conflicts_with_all = ["prefix", "from_key", "prev_kv", "range", "write", "read", "serial", "context"])]
+    if_version: Option<String>,
     #[command(flatten)]
     terms: Terms,
 }
@@ -47,24 +53,27 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
         [key, end] if !arguments.range => Some((key.clone(), end.clone())),
         _ => None,
     };
-    let terms = arguments.terms.clone();
+    let (terms, version) = (arguments.terms.clone(), arguments.if_version.clone());
     let request = arguments.request()?;
     let mut output = global.output()?;
+    if version.is_some() && output.format == Format::Table {
+        return Err(output.unsupported());
+    }
     if let Some((key, end)) = ends {
         eprintln!(
             "Warning: Keys between {key:?} and {end:?} will be deleted. Please interrupt the command within next 2 \
              seconds to cancel. You can provide `--range` flag to avoid the delay."
         );
-        tokio::time::sleep(SECOND_THOUGHTS).await;
+        tokio::time::sleep(TIME_TO_CANCEL).await;
     }
     let client = global.client()?;
-    let answer = match terms.are_chosen() {
+    let answer = match terms.are_chosen() || version.is_some() {
         true => None,
         false => unless_eventual(client.delete_range(request.clone()).await)?,
     };
     match answer {
         Some(answer) => answers::delete(&mut output, &answer)?,
-        None => eventual::delete(&mut output, &client, request, terms).await?,
+        None => eventual::delete(&mut output, &client, request, terms, version).await?,
     }
     output.flush()
 }
@@ -79,6 +88,9 @@ impl Arguments {
             let message =
                 "del command needs one argument as key and an optional argument as range_end";
             return Err(Failure::arguments(message));
+        }
+        if self.keys.len() == 2 && self.if_version.is_some() {
+            return Err(Failure::arguments("--if-version is for one key, and not for a range"));
         }
         let (key, range_end) = interval(self.keys, self.prefix, self.from_key)?;
         Ok(DeleteRangeRequest { key, range_end, prev_kv: self.prev_kv })

@@ -196,7 +196,7 @@ pub fn written(output: &mut Output, answer: DataPutResponse) -> Result<(), Failu
     Ok(())
 }
 
-/// Deletes a key.
+/// Deletes a key. With a version, it deletes the key only if the key has that version.
 ///
 /// # Errors
 /// A failed call, or a request for several keys.
@@ -205,6 +205,7 @@ pub async fn delete(
     client: &Client,
     request: DeleteRangeRequest,
     terms: Terms,
+    if_version: Option<String>,
 ) -> Result<(), Failure> {
     let DeleteRangeRequest { key, range_end, prev_kv } = request;
     if prev_kv || !range_end.is_empty() {
@@ -214,6 +215,7 @@ pub async fn delete(
     }
     let delete = DataDeleteRequest {
         key,
+        if_version,
         level: terms.sort.level(),
         write_replicas: terms.write.write,
         read_replicas: terms.compare.read,

@@ -53,7 +53,7 @@ pub struct Arguments {
     /// Write only if the key does not exist
     #[arg(long, conflicts_with_all = ["prev_kv", "ignore_value", "ignore_lease", "lease", "write", "read", "context"])]
     if_absent: bool,
-    /// Write only if the key has this version, as `history` and the dashboard show it
+    /// Write only if the key has this version, as `history` and the dashboard show it. This is etcd's mod_revision
     #[arg(long, value_name = "VERSION", value_parser = clap::builder::NonEmptyStringValueParser::new(), conflicts_with_all = ["if_value", "if_absent", "prev_kv", "ignore_value", "ignore_lease", "write", "read", "context"])]
     if_version: Option<String>,
     #[command(flatten)]

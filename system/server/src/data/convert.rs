@@ -175,7 +175,7 @@ fn broken(condition: &pb::Condition, found: Option<&KeyValue>) -> Option<String>
     };
     match condition.expected.as_ref()? {
         Expected::Version(expected) if *expected == version.unwrap_or_default() => None,
-        Expected::Version(expected) if expected.is_empty() => Some(is),
+        Expected::Version(expected) if expected.is_empty() || found.is_none() => Some(is),
         Expected::Version(expected) => Some(format!("{is}, not {expected:?}")),
         Expected::Value(expected) if found.is_some_and(|pair| pair.value == expected) => None,
         Expected::Value(_) if found.is_some() => Some(format!("{is} and another value")),
@@ -259,7 +259,7 @@ mod tests {
         assert_eq!(told(version(""), None), None);
         assert_eq!(told(version("5"), Some(&pair)).unwrap(), "has version \"7\", not \"5\"");
         assert_eq!(told(version(""), Some(&pair)).unwrap(), "has version \"7\"");
-        assert_eq!(told(version("5"), None).unwrap(), "does not exist, not \"5\"");
+        assert_eq!(told(version("5"), None).unwrap(), "does not exist");
         assert_eq!(told(Expected::Value("x".into()), Some(&pair)), None);
         assert!(told(Expected::Value("y".into()), Some(&pair)).unwrap().ends_with("another value"));
         assert_eq!(told(Expected::Value("".into()), None).unwrap(), "does not exist");
