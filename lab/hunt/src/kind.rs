@@ -1,6 +1,6 @@
 //! The kinds of simulated clusters.
 
-use crate::recipe::BadRecipe;
+use crate::recipe::{BadRecipe, SABOTAGES};
 use quorate_protocols::registry::{self, Entry};
 use quorate_sim::swarm::Sabotage;
 use std::str::FromStr;
@@ -64,6 +64,20 @@ impl Kind {
                 self != Kind::Raft
             }
             Sabotage::ReleaseEarly | Sabotage::IgnoreSyncs | Sabotage::SkipAdmission => true,
+        }
+    }
+
+    /// Refuses a deliberate bug that has no effect here. A run with it would suggest that the protocol survives the bug.
+    ///
+    /// # Errors
+    /// A message for the user.
+    pub fn check_sabotage(self, sabotage: Sabotage) -> Result<(), String> {
+        match SABOTAGES.iter().find(|(_, it)| *it == sabotage && !self.knows(sabotage)) {
+            Some((name, _)) => Err(format!(
+                "the {} world has nothing that {name} could break: use --world server, or a recipe such as server/3/1",
+                self.name()
+            )),
+            None => Ok(()),
         }
     }
 }

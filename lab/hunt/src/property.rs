@@ -72,6 +72,53 @@ pub const PROPERTIES: &[Property] = properties! {
     "killed": "a service instance that was killed or deregistered never comes back by itself", "protocols/discovery";
     "revisions-never-fall": "the revision of a query for services never falls at a member", "protocols/discovery";
     "no-odd-events": "no node reports a missing channel or a used-up number", "protocols/snapshot";
+    "fingerprints-agree": "all members have the same fingerprint of their state after an index", "the contract of protocols/store";
+    "configuration-safety": "a leader has the votes of a quorum of its configuration", "6";
+    "voters-hold-the-log": "a member becomes a voter only when it has most of the log", "the contract of protocols/raft";
+    "removed-stay-out": "a member that knows of its removal does not start again", "the contract of protocols/node";
+    "an-id-is-lived-once": "a joining member never takes the id of another member", "the contract of protocols/node";
+    "settled-keyspaces-stay": "a keyspace that does not move has the members that the catalogue names", "the contract of protocols/node";
+    "staleness-is-bounded": "a state is no older than the age that its member reports", "the contract of protocols/node";
+    "log-goes-on": "the log stops only after a failure of its disk", "the contract of the log";
+    "only-proposed-values": "every value in the log was proposed", "protocols/paxos";
+    "one-log": "all nodes deliver the same value at an index", "protocols/paxos";
+    "chosen-changes-stay": "every later value of a register includes the chosen changes", "protocols/paxos";
+    "ids-are-used-once": "an id names only one transaction", "protocols/commit";
+    "all-decide-the-same": "all participants of a transaction commit, or all abort", "protocols/commit";
+    "a-decision-never-changes": "a node never changes its decision about a transaction", "protocols/commit";
+    "serializable": "committed transactions read what they would read one after the other", "protocols/commit";
+    "no-message-crosses-backwards": "a snapshot has the sending of each message whose receipt it has", "protocols/snapshot";
+    "no-message-is-missing": "a snapshot records exactly the messages that are in flight", "protocols/snapshot";
+    "stable-log": "a node delivers the same message under a number, also after a restart", "protocols/broadcast";
+    "no-creation": "every delivered message was broadcast", "protocols/broadcast";
+    "no-duplication": "a node delivers a message once", "protocols/broadcast";
+    "total-order": "all nodes deliver the messages in one order", "protocols/broadcast";
+    "fifo-order": "a node delivers the messages of a sender in their order", "protocols/broadcast";
+    "same-state": "replicas have the same state at a stable checkpoint", "protocols/pbft";
+    "later-writes-win": "with strict quorums, a write is newer than those that ended before it began", "protocols/quorum";
+    "convergence": "replicas with the same writes have the same state", "protocols/causal";
+    "causal-convergence": "the history of all sessions is causally convergent", "protocols/causal";
+    "incarnations-are-new": "a node starts with a greater incarnation than any that others know", "protocols/swim";
+    "incarnations-have-one-owner": "only a member itself begins its incarnations", "protocols/swim";
+    "no-return-without-incarnation": "a node never replaces a claim about a member by an older one", "protocols/swim";
+    "replicas-converge": "without faults and writes, all replicas of a key become equal", "protocols/eventual";
+    "only-owners-have-keys": "after all moves, only the owners of a key have it", "protocols/eventual";
+    "refused-writes-have-no-effect": "a write that was refused is never read", "protocols/eventual";
+    "counters-are-exact": "a counter includes each addition at most once", "protocols/eventual";
+    "majorities-have-acknowledged-writes": "a majority of the owners has each acknowledged write", "protocols/eventual";
+    "one-answer": "a request gets one answer", "protocols/eventual";
+    "subscribers-see-the-log": "a subscriber gets exactly the events that it has selected, in their order", "protocols/streams";
+    "expected-versions-hold": "an append succeeds only at the version that it expects", "protocols/streams";
+    "each-event-once": "the log consists of the acknowledged events, without gaps", "protocols/streams";
+    "strictly-serializable": "transactions take effect in one order, which agrees with real time", "protocols/shard";
+    "decidable": "the checker reaches a verdict on the recorded history", "protocols/shard";
+    "scans-are-complete": "a scan returns each key that exists all the time once, in order", "protocols/shard";
+    "locks-hold": "only its transaction changes a locked key", "protocols/shard";
+    "locks-end": "the locks of a dead coordinator end within a stated time", "protocols/shard";
+    "keys-have-one-owner": "a shard has only the keys that its map gives it", "protocols/shard";
+    "versions-grow": "the version of a key grows, also when the key moves", "protocols/shard";
+    "replicas-agree": "a shard that is opened again has the same state", "protocols/shard";
+    "deleted-shards-are-empty": "a deleted shard has no keys and no decision that another shard needs", "protocols/shard";
 };
 
 /// The property with this name.
@@ -82,7 +129,7 @@ pub fn find(name: &str) -> Option<&'static Property> {
 /// The meaning and the source of a property in one sentence.
 pub fn explain(name: &str) -> String {
     match find(name) {
-        None => "see the oracles of quorate-sim".to_owned(),
+        None => "it has no description yet, so look for its name in the sources of lab/".to_owned(),
         Some(Property { says, source, .. }) if source.starts_with(|c: char| c.is_ascii_digit()) => {
             format!("{says} (section {source} of {RAFT})")
         }

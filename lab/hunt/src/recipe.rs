@@ -332,9 +332,9 @@ impl Recipe {
                 let seed = number("a seed", seed, u64::MAX)?;
                 Recipe::new(kind, nodes.unwrap_or(kind.nodes()), seed)
             }
-            [world, nodes, seed] => {
+            [world, nodes, seed] if !parts.contains(&"") => {
                 let kind = world.parse()?;
-                let nodes = number("the number of members", nodes, *NODES.end())?;
+                let nodes = number("the number of members", nodes, u64::MAX)?;
                 Recipe::new(kind, nodes, number("a seed", seed, u64::MAX)?)
             }
             _ => return Err(BadRecipe::Shape(head.into())),
@@ -426,12 +426,13 @@ mod tests {
     fn what_is_wrong_is_said_with_its_limit() {
         let said = |text: &str| text.parse::<Recipe>().unwrap_err().to_string();
         assert_eq!(said("raft/2/1"), "a world has 3 to 9 members, not 2");
-        assert_eq!(said("raft/99/1"), "the number of members is a number from 0 to 9, not 99");
+        assert_eq!(said("raft/99/1"), "a world has 3 to 9 members, not 99");
         assert!(
             said("etcd/3/1")
                 .starts_with("no world is called etcd: there are raft, server, members, ")
         );
         assert!(said("seventeen").starts_with("seventeen is no recipe"));
+        assert!(said("/3/1").starts_with("/3/1 is no recipe"));
         assert_eq!(
             said("99999999999999999999"),
             "a seed is a number from 0 to 18446744073709551615, not 99999999999999999999"

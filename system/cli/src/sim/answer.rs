@@ -126,6 +126,7 @@ fn play(request: pb::LaboratoryPlayRequest) -> Result<pb::LaboratoryResult, Stri
             .map_err(|known| format!("no scenario is called {name:?}: {known}")),
         Some(Subject::Recipe(text)) => {
             let recipe = text.parse::<Recipe>().map_err(|error| error.to_string())?;
+            recipe.kind.check_sabotage(recipe.sabotage)?;
             let film = film::record(recipe.kind, recipe.plan().map_err(|error| error.to_string())?);
             let mut data = page::content(&film, &recipe.to_string(), &Window::default());
             data["recipe"] = json!(recipe.to_string());

@@ -68,12 +68,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 pub fn main(arguments: &HuntArguments) -> Result<u8, String> {
     let World { world: kind, nodes, sabotage } = &arguments.world;
     let bug = recipe::sabotage(sabotage).map_err(|error| error.to_string())?;
-    if !kind.knows(bug) {
-        return Err(format!(
-            "the {} world has nothing that {sabotage} could break, so that nothing would be found: use --world server",
-            kind.name()
-        ));
-    }
+    kind.check_sabotage(bug)?;
     let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
     let lasts = match (&arguments.seeds, arguments.lasts) {
         (None, None) => Some(LASTS),

@@ -93,6 +93,7 @@ impl Subject {
         if sabotage != "none" {
             recipe.sabotage = recipe::sabotage(sabotage).map_err(|error| error.to_string())?;
         }
+        recipe.kind.check_sabotage(recipe.sabotage)?;
         let plan = recipe.plan().map_err(|error| error.to_string())?;
         let film = film::record(recipe.kind, plan);
         Ok(Played { film, title: recipe.to_string(), focus: None })

@@ -48,6 +48,7 @@ async fn bad_input_is_refused_and_a_cancelled_call_kills_its_child() {
     for (text, said) in [
         ("raft/2/1", "3 to 9 members, not 2"),
         ("paxos.story", "paxos.story is no recipe"),
+        ("paxos/3/1 sabotage=release-early", "nothing that release-early could break"),
         (&long, "at most 4096 bytes, not 10000"),
     ] {
         let status = laboratory.play(recipe(text)).await.unwrap_err();
