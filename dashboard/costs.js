@@ -50,7 +50,7 @@ await sleep(2000 * SECONDS);
 const idle = await usage();
 console.log(`no page: ${idle.map((percent) => percent.toFixed(2)).join(", ")} % of a core`);
 const browser = await chromium.launch({ executablePath });
-for (const place of ["overview", "keys", "keyspaces", "heat", "faults"]) {
+for (const place of ["overview", "keys", "keys?live=1", "keyspaces", "heat", "faults"]) {
   const [paints, contents] = [/** @type {number[]} */ ([]), /** @type {number[]} */ ([])];
   let busy = idle;
   for (let round = 1; round <= 5; round++) {

@@ -48,8 +48,14 @@ const showsKeys = signal(false);
 const focusMain = () => document.querySelector("main")?.focus({ preventScroll: true });
 
 let lastKey = "";
-addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("input, textarea, select, dialog")) return;
+function onKey(event: KeyboardEvent) {
+  if (
+    event.ctrlKey ||
+    event.metaKey ||
+    event.altKey ||
+    (event.target as Element).closest("input:not([type=range], [type=checkbox]), textarea, select, dialog")
+  )
+    return;
   const target = lastKey === "g" && pages().find(([, key]) => key === event.key);
   lastKey = event.key;
   if (target) go(link(target[0]));
@@ -57,7 +63,11 @@ addEventListener("keydown", (event) => {
   else if (event.key === "/") document.querySelector<HTMLElement>("input[type=search]")?.focus();
   else return;
   event.preventDefault();
-});
+  event.stopPropagation();
+}
+
+// These keys come before those of a page: `g p` opens the keyspaces, although `p` alone selects an event in the laboratory.
+addEventListener("keydown", onKey, { capture: true });
 
 function Shortcuts() {
   const close = () => {

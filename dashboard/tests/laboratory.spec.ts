@@ -1,5 +1,5 @@
 // The laboratory: scenarios, recipes and histories, and their results as files.
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, type Page } from "@playwright/test";
@@ -66,12 +66,22 @@ test("a scenario is played, says who knew what when, and is shared as a link and
   await expect(card(page, "Event")).toContainText(event);
   await expect(slider).toHaveValue("5910000");
 
+  await page.goto(page.url().replace(/&e=\d+/, ""));
+  await expect(card(page, "Event")).not.toContainText(event);
+
   const path = await download(page, cluster);
+  await slider.focus();
+  await page.keyboard.type("gp");
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Keyspaces");
+  writeFileSync(`${path}.cut.html`, readFileSync(path).subarray(0, 100_000));
+  await page.goto(pathToFileURL(`${path}.cut.html`).href);
+  await expect(page.getByText("this file is damaged")).toBeVisible();
   const requests: string[] = [];
   await page.goto(pathToFileURL(path).href);
   page.on("request", (request) => requests.push(request.url()));
   await page.reload();
   await expect(card(page, "What happens")).toContainText("two members believe that they lead");
+  await expect(page.getByText("this file is damaged")).toBeHidden();
   const before = await slider.inputValue();
   await page.keyboard.press("Space");
   await expect(slider).not.toHaveValue(before);
@@ -131,8 +141,11 @@ test("recipes and histories are judged", async ({ page, cluster }) => {
   await expect(page.getByRole("img", { name: /T\d rw T\d rw/ })).toBeVisible();
   expect(await page.locator("pre").innerText()).toMatch(/\n {2}T\d read/);
   await page.getByRole("combobox", { name: "Isolation level" }).selectOption("snapshot-isolation");
+  await expect(verdict(page)).toBeHidden();
   await button(page, "Judge").click();
-  await expect(verdict(page)).toContainText("keeps the promise");
+  await expect(verdict(page)).toContainText("keeps the promise of the model list-append. Isolation level: snapshot-isolation.");
+  await page.reload();
+  await expect(page.getByText("Open skew.edn again.")).toBeVisible();
 
   await judge("<b>stale.jsonl", history("old"), "register");
   await expect(verdict(page)).toContainText("Broken: linearizability");

@@ -35,7 +35,7 @@ test("the page is small, needs no other site, and works with the keyboard and in
   expect(await page.context().cookies()).toEqual([]);
 });
 
-test("keys are browsed in pages and watched, and an edit overwrites no other change", async ({ page, cluster }) => {
+test("keys are browsed in pages and watched, and no edit or deletion overwrites another change", async ({ page, cluster }) => {
   await cluster.shell(`(echo; for n in $(seq 100 159); do echo "put big/$n x"; echo "put top$n x"; done; echo; echo) | quorate txn`);
   await page.goto(`${cluster.url}#/keys`);
   await expect(page.getByRole("row").nth(1)).toHaveText("big/");
@@ -45,14 +45,16 @@ test("keys are browsed in pages and watched, and an edit overwrites no other cha
 
   await button(page, "Watch live").click();
   await expect(page.getByText("Waiting for changes")).toBeVisible();
-  const dialog = await fill(button(page, "Edit"), { Value: "mine" });
-  await page.request.post(cluster.url.replace("/dashboard", "/v3/kv/put"), { data: { key: btoa("top159"), value: btoa(HOSTILE) } });
-  await expect(card(page, "Live changes")).toContainText(`top159${HOSTILE}`);
-  await button(dialog, "Apply").click();
-  await expect(dialog.getByRole("alert")).toContainText("Nothing was changed.");
-  await expect(cluster.shell(await dialog.getByLabel("Command line").inputValue())).rejects.toMatchObject({ code: 7 });
-  await button(dialog, "Cancel").click();
-  await expect(page.locator("pre").first()).toHaveText(HOSTILE);
+  for (const action of ["Edit", "Delete"]) {
+    const [dialog, theirs] = [await fill(button(page, action)), HOSTILE + action];
+    await page.request.post(cluster.url.replace("/dashboard", "/v3/kv/put"), { data: { key: btoa("top159"), value: btoa(theirs) } });
+    await expect(card(page, "Live changes")).toContainText(`top159${theirs}`);
+    await button(dialog, "Apply").click();
+    await expect(dialog.getByRole("alert")).toContainText("Nothing was changed.");
+    await expect(cluster.shell(await dialog.getByLabel("Command line").inputValue())).rejects.toMatchObject({ code: 7 });
+    await button(dialog, "Cancel").click();
+    await expect(page.locator("pre").first()).toHaveText(theirs);
+  }
 });
 
 test("with authentication, the page shows and changes what its user may", async ({ page, cluster }) => {
@@ -78,6 +80,10 @@ test("with authentication, the page shows and changes what its user may", async 
   await expect(card(page, "The busiest ranges").getByRole("link")).toHaveText(["public/a"]);
   await page.goto(`${cluster.url}#/faults`);
   await expect(page.getByText("they need the role root")).toBeVisible();
+  await page.goto(`${cluster.url}#/laboratory`);
+  await expect(page.getByText("The laboratory needs the role root.")).toBeVisible();
+  await page.locator("input[type=file]").setInputFiles({ name: "ada.edn", mimeType: "text/plain", buffer: Buffer.from("[]") });
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("ada.edn");
   await page.goto(`${cluster.url}#/keys`);
   await page.getByRole("link", { name: "public/" }).click();
   await page.getByRole("link", { name: "a", exact: true }).click();
@@ -93,6 +99,8 @@ test("with authentication, the page shows and changes what its user may", async 
   await expect(page.getByText("The key does not exist.")).toBeVisible();
   await page.goto(`${cluster.url}#/keys`);
   await expect(page.getByRole("link", { name: "private/" })).toBeVisible();
+  await page.goto(`${cluster.url}#/laboratory?file=ada.edn`);
+  await expect(page.getByText("Open ada.edn again.")).toBeVisible();
   await button(page, "Log out root").click();
   await expect(button(page, "Log in")).toBeVisible();
 });

@@ -5,12 +5,12 @@ import type { ComponentChildren as Children } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { show } from "../api/bytes";
 import { localCommand } from "../api/command";
-import { call, token, upload } from "../api/connection";
+import { CallError, Code, call, token, upload, user } from "../api/connection";
 import { asError, type Query, useQuery } from "../api/hooks";
 import { LaboratoryScenario_Kind as Kind, type LaboratoryListResponse, Laboratory as Service } from "../gen/quorate/v1/laboratory_pb";
 import { go, here, link, route } from "../route";
 import { CommandLine } from "../ui/change";
-import { size } from "../ui/format";
+import { count } from "../ui/format";
 import { Button, Card, Loaded, Page, Problem } from "../ui/parts";
 import { Report, titleOf } from "./report";
 import { type Result, readPage } from "./result";
@@ -24,6 +24,10 @@ const PART_BYTES = 256 << 10;
 /** The file that the user has opened: a page of the laboratory, or a history. */
 type Opened = { name: string; bytes: Uint8Array; result?: Result };
 const opened = signal<Opened | undefined>(undefined);
+// The next user of this tab must not see the file.
+user.subscribe(() => {
+  opened.value = undefined;
+});
 
 /** A result, and its page if the member has made it. A page from a file is not offered again, because its script is not ours. */
 type Answer = { result: Result; page?: string };
@@ -43,8 +47,8 @@ function usePage(load: ((signal: AbortSignal) => Promise<{ page: string }>) | un
 
 async function open(file: File) {
   if (file.size > MAX_FILE_BYTES) {
-    const sizes = { size: size(file.size), most: size(MAX_FILE_BYTES) };
-    throw new Error(t("The file has {size}, and the limit is {most}. On the command line, quorate check has no limit.", sizes));
+    const sizes = { size: count(file.size), most: count(MAX_FILE_BYTES) };
+    throw new Error(t("The file has {size} bytes, and the limit is {most}. On the command line, quorate check has no limit.", sizes));
   }
   const bytes = new Uint8Array(await file.arrayBuffer());
   const text = new TextDecoder().decode(bytes).trim();
@@ -133,19 +137,20 @@ function Played({ kind, text }: { kind: "scenario" | "recipe"; text: string }) {
 
 type CheckOptions = { model: string; level: string; initial: string };
 
-function CheckForm({ list, onSubmit }: { list: LaboratoryListResponse; onSubmit: (options: CheckOptions) => void }) {
+/** A change in the form withdraws the chosen options, so that no verdict stands below options that were not judged. */
+function CheckForm({ list, onChoose }: { list: LaboratoryListResponse; onChoose: (options?: CheckOptions) => void }) {
   const [model, setModel] = useState(list.models[0]);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const { level = "", initial = "" } = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement));
-    onSubmit({ model: model?.name ?? "", level: String(level), initial: String(initial) });
+    onChoose({ model: model?.name ?? "", level: String(level), initial: String(initial) });
   };
   return (
     <Card title={t("What does the system promise?")}>
-      <form class="lab-form" onSubmit={submit}>
+      <form class="lab-form" onSubmit={submit} onInput={() => onChoose()}>
         <label>
           {t("Model")}
-          <select value={model?.name} onChange={(event) => setModel(list.models[event.currentTarget.selectedIndex])}>
+          <select value={model?.name} onInput={(event) => setModel(list.models[event.currentTarget.selectedIndex])}>
             {list.models.map(({ name }) => (
               <option key={name}>{name}</option>
             ))}
@@ -190,7 +195,7 @@ function Checked({ file: { name, bytes }, list }: { file: Opened; list: Query<La
   );
   return (
     <ResultPage title={name} query={options && query}>
-      <Loaded query={list}>{(data) => <CheckForm list={data} onSubmit={setOptions} />}</Loaded>
+      <Loaded query={list}>{(data) => <CheckForm list={data} onChoose={setOptions} />}</Loaded>
     </ResultPage>
   );
 }
@@ -255,6 +260,10 @@ export function Laboratory() {
   }
   return (
     <Page title={t("Laboratory")} about={t("Simulated clusters and checks of histories. Nothing here touches the data of this cluster.")}>
+      {name && <p class="notice info">{t("The page does not keep files. Open {name} again.", { name: show(name).slice(0, 200) })}</p>}
+      {list.error instanceof CallError && list.error.code === Code.PermissionDenied && (
+        <p class="notice info">{t("The laboratory needs the role root.")}</p>
+      )}
       <div class="columns lab-start">
         <Card title={t("Replay a seed")}>
           <RecipeForm />

@@ -21,7 +21,11 @@ function Verdict({ result: { check }, run }: { result: Result; run?: Run }) {
     </p>
   );
   if (check?.verdict === "yes")
-    return notice("good", `✓ ${t("The history keeps the promise of the model {model}.", { model: check.model })}`);
+    return notice(
+      "good",
+      `✓ ${t("The history keeps the promise of the model {model}.", { model: check.model })}`,
+      check.level && t("Isolation level: {level}.", { level: check.level }),
+    );
   if (check?.verdict === "no") return notice("bad", `✕ ${t("Broken: {property}.", { property: check.property ?? "" })}`, check.summary);
   if (check) return notice("warn", `▲ ${t("Not decided:")}`, check.reason);
   if (!run) return null;

@@ -102,7 +102,7 @@ export function readData(json: string): Result {
   }
   const film = isFilm(data) ? data : undefined;
   if (isResult(data) && (film || (!("events" in data) && (data.scenario || data.check)))) return { ...data, film };
-  throw new Error(t("This file is not a page of the laboratory, or it is damaged."));
+  throw new Error(t("This file is damaged, or it is no page of the dashboard or of quorate sim."));
 }
 
 /** The result in the HTML of a page. Only the data is read: the page's script is not run. */

@@ -60,6 +60,7 @@ export class View {
   set place({ t = "", e = "", at = "" }: Place) {
     const period = /^(-?\d{1,15})-(\d{1,15})$/.exec(t);
     if (/^\d+$/.test(e)) this.select(this.run.events[Number(e)]);
+    else if (t || at) this.select();
     if (/^\d+$/.test(at)) this.seek(Number(at));
     if (period) this.show(Number(period[1]), Number(period[2]));
   }

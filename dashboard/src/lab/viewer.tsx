@@ -50,6 +50,7 @@ addEventListener("hashchange", readFragment);
 effect(() => {
   root.lang = language.value === "zh" ? "zh-Hans" : "en";
 });
+document.getElementById("unshown")?.remove();
 render(<Viewer />, document.body.appendChild(document.createElement("main")));
 
 // The page has nothing else that takes keys, so they go to the diagram wherever the focus is.

@@ -37,8 +37,11 @@ export const t = translator({
   Model: "模型",
   "Isolation level": "隔离级别",
   "Initial value": "初始值",
-  "The file has {size}, and the limit is {most}. On the command line, quorate check has no limit.":
-    "文件大小为 {size}，上限为 {most}。命令行中的 quorate check 没有此限制。",
+  "The file has {size} bytes, and the limit is {most}. On the command line, quorate check has no limit.":
+    "文件大小为 {size} 字节，上限为 {most} 字节。命令行中的 quorate check 没有此限制。",
+  "The page does not keep files. Open {name} again.": "页面不保存文件。请重新打开 {name}。",
+  "The laboratory needs the role root.": "实验室需要 root 角色。",
+  "Isolation level: {level}.": "隔离级别：{level}。",
   "Back to the laboratory": "返回实验室",
   "Download as one file": "下载为单个文件",
   "The same on the command line": "等效的命令行",
@@ -134,7 +137,7 @@ export const t = translator({
   "not seen": "未观察到",
   "Part {number}": "第 {number} 段",
   seen: "已观察到",
-  "This file is not a page of the laboratory, or it is damaged.": "此文件不是实验室页面，或者已损坏。",
+  "This file is damaged, or it is no page of the dashboard or of quorate sim.": "此文件已损坏，或者不是仪表盘或 quorate sim 生成的页面。",
   "believes that it leads": "自认为是领导者",
   down: "宕机",
   paused: "已暂停",

@@ -59,11 +59,16 @@ function edit(keyspace: KeyspaceInfo, item: Item, context: string) {
   });
 }
 
-function remove(keyspace: string, key: Uint8Array) {
+/** A deletion, with the same condition as a put. */
+function remove(info: KeyspaceInfo, { key, version }: Item) {
+  const [keyspace, ifVersion] = [info.name, isStrong(info) ? version : undefined];
   ask({
     title: t("Delete the key"),
     warning: t("The key {key} will be deleted.", { key: show(key) }),
-    plan: () => ({ command: command("del", [key], { keyspace }), run: () => call(Data.method.delete, { key }, { keyspace }) }),
+    plan: () => ({
+      command: command("del", [key], { keyspace, "if-version": ifVersion }),
+      run: () => call(Data.method.delete, { key, ifVersion }, { keyspace }),
+    }),
   });
 }
 
@@ -211,7 +216,7 @@ export function KeyDetail({ keyspace, name }: { keyspace: KeyspaceInfo; name: Ui
   const actions = item && (
     <>
       {isValue && <Button onClick={() => edit(keyspace, item, context)}>{t("Edit")}</Button>}
-      <Button kind="danger" onClick={() => remove(keyspace.name, name)}>
+      <Button kind="danger" onClick={() => remove(keyspace, item)}>
         {t("Delete")}
       </Button>
     </>

@@ -9,10 +9,11 @@ export const count = (value: number | bigint | undefined) => (value === undefine
 export const rate = (value: number) =>
   value < 10_000 ? short(value) : number(value, { notation: "compact", maximumSignificantDigits: 3 });
 
+/** In powers of 1,000, as the command line prints sizes. */
 export function size(bytes: number | bigint | undefined): string {
   if (bytes === undefined) return "–";
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, Number(bytes))) / 10));
-  return `${short(Number(bytes) / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3));
+  return `${short(Number(bytes) / 1000 ** power)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
 }
 
 export function latency(micros: number): string {

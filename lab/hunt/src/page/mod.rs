@@ -64,7 +64,7 @@ pub fn content(film: &Film, title: &str, window: &Window) -> Value {
     let note = (shown < total && shown > 0).then(|| {
         let (from, to) = (time(first), time(last - 1));
         format!(
-            "{shown} of {total} events are shown, from {from} s to {to} s; --from, --to and --most choose others"
+            "{shown} of {total} events are shown, from {from} s to {to} s; on the command line, --from, --to and --most choose others"
         )
     });
     data::data(film, title, first..last, window.focus, note.as_deref())
@@ -83,6 +83,7 @@ pub fn html(data: &Value) -> String {
 <style>{style}</style>
 </head>
 <body>
+<p id="unshown">If this text stays, this file is damaged, or the browser does not run its script.</p>
 <script type="application/json" id="film">{data}</script>
 <script>{script}</script>
 </body>
