@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { chromium } from "@playwright/test";
 
-const [KEYS, BATCH, SECONDS] = [1_000_000, 125, 20];
+const [KEYS, BATCH, SECONDS, CHANGES] = [1_000_000, 125, 20, 100];
 const [directory = "../quorate-data", executablePath = "/usr/bin/chromium"] = process.argv.slice(2);
 /** @type {{pid: number, client_url: string}[]} */
 const members = JSON.parse(readFileSync(`${directory}/cluster.json`, "utf8")).members;
@@ -50,7 +50,7 @@ await sleep(2000 * SECONDS);
 const idle = await usage();
 console.log(`no page: ${idle.map((percent) => percent.toFixed(2)).join(", ")} % of a core`);
 const browser = await chromium.launch({ executablePath });
-for (const place of ["overview", "keys", "keys?live=1", "keyspaces", "heat", "faults"]) {
+for (const place of ["overview", "keys", "keyspaces", "heat", "faults"]) {
   const [paints, contents] = [/** @type {number[]} */ ([]), /** @type {number[]} */ ([])];
   let busy = idle;
   for (let round = 1; round <= 5; round++) {
@@ -67,4 +67,18 @@ for (const place of ["overview", "keys", "keys?live=1", "keyspaces", "heat", "fa
   const more = busy.map((percent, index) => (percent - (idle[index] ?? 0)).toFixed(2)).join(", ");
   console.log(`${place}: first paint ${median(paints)} ms, data ${median(contents)} ms; ${more} % of a core more`);
 }
+
+// A live watch costs in proportion to the changes that it shows. Rounds with and without the page alternate.
+const put = () => fetch(`${url}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: btoa("live"), value: btoa("x".repeat(100)) }) });
+const writer = setInterval(async () => (await put()).arrayBuffer(), 1000 / CHANGES);
+for (let round = 1; round <= 3; round++) {
+  const [without = 0] = await usage();
+  const page = await browser.newPage();
+  await page.goto(`${url}/dashboard#/keys?live=1`);
+  await page.getByRole("link", { name: "live", exact: true }).nth(1).waitFor();
+  const [watched = 0] = await usage();
+  await page.close();
+  console.log(`a live watch of ${CHANGES} changes a second: ${(watched - without).toFixed(2)} % of a core more`);
+}
+clearInterval(writer);
 await browser.close();

@@ -55,6 +55,12 @@ test("keys are browsed in pages and watched, and no edit or deletion overwrites 
     await button(dialog, "Cancel").click();
     await expect(page.locator("pre").first()).toHaveText(theirs);
   }
+  // The list also refreshes itself every 15 s. The watch must update it before that.
+  const listed = page.locator("a.key", { hasText: "top160" });
+  await cluster.shell("quorate put top160 x");
+  await expect(listed).toBeVisible({ timeout: 12_000 });
+  await cluster.shell("quorate del top160");
+  await expect(listed).toBeHidden({ timeout: 12_000 });
 });
 
 test("with authentication, the page shows and changes what its user may", async ({ page, cluster }) => {

@@ -17,6 +17,12 @@ const [PAGE, MOST_SCANS, SLASH] = [50, 25, "/".charCodeAt(0)];
 /** A key, or a folder: all keys with this prefix. */
 type Entry = { key: Uint8Array; isFolder: boolean };
 
+/** The entry that stands for a key in the list of a prefix. */
+function entryOf(key: Uint8Array, prefix: Uint8Array): Entry {
+  const folder = key.slice(0, key.indexOf(SLASH, prefix.length) + 1);
+  return folder.length > 0 ? { key: folder, isFolder: true } : { key, isFolder: false };
+}
+
 async function scan(keyspace: string, keys: { prefix: Uint8Array; start?: Uint8Array }, continuation?: Uint8Array) {
   const page = { keys: [] as Uint8Array[], next: new Uint8Array() as Uint8Array };
   for await (const part of stream(Data.method.scan, { keys, continuation, limit: BigInt(PAGE), keysOnly: true }, { keyspace })) {
@@ -38,14 +44,22 @@ async function list(keyspace: KeyspaceInfo, prefix: Uint8Array, from: Uint8Array
   for (let scans = 0; scans < MOST_SCANS && entries.size < PAGE; scans++) {
     const { keys, next } = await scan(keyspace.name, { prefix, start });
     for (const key of keys) {
-      const folder = key.slice(0, key.indexOf(SLASH, prefix.length) + 1);
-      const entry = folder.length > 0 ? { key: folder, isFolder: true } : { key, isFolder: false };
+      const entry = entryOf(key, prefix);
       entries.set(String(entry.key), entry);
-      start = entry.isFolder ? prefixEnd(folder) : Uint8Array.of(...key, 0);
+      start = entry.isFolder ? prefixEnd(entry.key) : Uint8Array.of(...key, 0);
     }
     if (next.length === 0) return { entries: [...entries.values()], next };
   }
   return { entries: [...entries.values()], next: start };
+}
+
+/** The keys and folders that the browser lists, as `show` writes them. */
+let listed = new Set<string>();
+
+/** Whether the page must read again after a change. Listing costs the member more than watching, and most puts concern listed keys or folders. */
+function needsReload({ item, deleted }: Change, prefix: Uint8Array): boolean {
+  const key = item?.key ?? new Uint8Array();
+  return deleted || show(key) === route.value.parameters.key || !listed.has(show(entryOf(key, prefix).key));
 }
 
 const folder = (prefix: string) => here({ prefix, from: undefined });
@@ -53,6 +67,9 @@ const folder = (prefix: string) => here({ prefix, from: undefined });
 function Browser({ keyspace, prefix }: { keyspace: KeyspaceInfo; prefix: string }) {
   const { from = "", key: chosen } = route.value.parameters;
   const query = useQuery(() => list(keyspace, parse(prefix), parse(from)), [keyspace.name, prefix, from], 15_000);
+  useEffect(() => {
+    listed = new Set(query.data?.entries.map((entry) => show(entry.key)));
+  }, [query.data]);
   const folders = prefix.match(/[^/]*\/|[^/]+$/g) ?? [];
   const nameOf = (key: Uint8Array) => key.slice(parse(prefix).lastIndexOf(SLASH) + 1);
   const row = ({ key, isFolder }: Entry) => (
@@ -117,7 +134,7 @@ function LiveChanges({ keyspace, prefix }: { keyspace: string; prefix: string })
       position.current = part.served?.position || position.current;
       const arrived = part.changes.map((change) => ({ time: Date.now() / 1000, change })).reverse();
       setChanges((old = []) => [...arrived, ...old].slice(0, 20));
-      if (arrived.length === 0 || reload.current) continue;
+      if (reload.current || !part.changes.some((change) => needsReload(change, parse(prefix)))) continue;
       reload.current = window.setTimeout(() => {
         reload.current = 0;
         changeCount.value++;
