@@ -66,7 +66,7 @@ function onKey(event: KeyboardEvent) {
   event.stopPropagation();
 }
 
-// These keys come before those of a page: `g p` opens the keyspaces, although `p` alone selects an event in the laboratory.
+// Global shortcuts take precedence over those of a page: `g p` opens the keyspaces, although `p` selects an event in the laboratory.
 addEventListener("keydown", onKey, { capture: true });
 
 function Shortcuts() {

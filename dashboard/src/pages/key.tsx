@@ -59,7 +59,7 @@ function edit(keyspace: KeyspaceInfo, item: Item, context: string) {
   });
 }
 
-/** A deletion, with the same condition as a put. */
+/** Deletes a key. In a strong keyspace the deletion succeeds only if the key is still as the page has read it. */
 function remove(info: KeyspaceInfo, { key, version }: Item) {
   const [keyspace, ifVersion] = [info.name, isStrong(info) ? version : undefined];
   ask({

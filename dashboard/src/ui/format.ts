@@ -9,7 +9,7 @@ export const count = (value: number | bigint | undefined) => (value === undefine
 export const rate = (value: number) =>
   value < 10_000 ? short(value) : number(value, { notation: "compact", maximumSignificantDigits: 3 });
 
-/** In powers of 1,000, as the command line prints sizes. */
+/** Formats a size in powers of 1,000, as the command line does. */
 export function size(bytes: number | bigint | undefined): string {
   if (bytes === undefined) return "–";
   const power = Math.min(4, Math.floor(Math.log10(Math.max(1, Number(bytes))) / 3));
