@@ -5,5 +5,6 @@ mod contract;
 mod faults;
 mod isolation;
 mod redis;
+mod safety;
 mod services;
 mod support;

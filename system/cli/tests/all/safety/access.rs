@@ -1,0 +1,1 @@
+//! Identities, rights and audit records, in every face.

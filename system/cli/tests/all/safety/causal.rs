@@ -1,0 +1,1 @@
+//! Causal replicas that forget, lag or miss a deletion.

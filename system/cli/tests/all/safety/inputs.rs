@@ -1,0 +1,1 @@
+//! Files, schemas, flags and fields that must be read right or refused.

@@ -1,0 +1,8 @@
+//! Wrong answers, lost records and access that nobody granted.
+
+mod access;
+mod causal;
+mod inputs;
+mod order;
+mod records;
+mod room;

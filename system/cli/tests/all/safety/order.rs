@@ -1,0 +1,1 @@
+//! Clocks that step, and the order of commands that read and write one key.

@@ -1,0 +1,1 @@
+//! The records of services, beside the keys of users.

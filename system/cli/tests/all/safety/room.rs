@@ -1,0 +1,1 @@
+//! Members that run out of disk or descriptors, or find damage.
