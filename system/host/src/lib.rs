@@ -119,6 +119,8 @@ pub struct Host {
     group: Arc<Group>,
 }
 
+quorate_storage::send_and_sync!(Host { member, group });
+
 /// What all keyspaces of a member share.
 struct Member {
     cluster_id: u64,

@@ -24,6 +24,8 @@ pub struct Router {
     pub keyspaces: Keyspaces,
 }
 
+quorate_storage::send_and_sync!(Router { services, keyspaces });
+
 impl Router {
     /// Responds to a call, and counts it in the load of this member.
     pub async fn answer(&self, request: Request<Body>) -> Response<Body> {

@@ -103,6 +103,11 @@ pub struct Service {
     pub load: Arc<crate::monitor::load::Load>,
 }
 
+quorate_storage::send_and_sync!(Service {
+    host, limits, tokens, confirmed, audit, quota, budget, space, background, events, queue_wakes, surveys,
+    streams, redis, discovery, consul, ids, shards, load
+});
+
 impl Service {
     /// Creates the shared state of a member's services.
     ///

@@ -31,6 +31,7 @@ mod meta;
 pub mod mutants;
 mod raft_log;
 mod real_disk;
+mod send_sync;
 
 pub use data_dir::{DataDir, DataDirError, free_bytes, random_incarnation};
 pub use disk::{Disk, DiskError, DiskOp};

@@ -65,6 +65,8 @@ pub struct Published {
     pub progress: Option<Progress>,
 }
 
+quorate_storage::send_and_sync!(Published { layout, view, usage, progress });
+
 /// How far the replicas of a causal keyspace are apart, as this member sees it.
 pub struct Replication {
     /// The time from a write at another replica until this member shows it.
@@ -130,6 +132,8 @@ pub struct Replicas {
     work: Mutex<Work>,
     wake: Notify,
 }
+
+quorate_storage::send_and_sync!(Replicas { cuts, used, open, suspects, work, wake });
 
 impl crate::Host {
     /// What this member holds of a leaderless keyspace, and how many writes were refused for the limit of keys and for that of bytes. `None` for another

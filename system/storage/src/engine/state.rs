@@ -60,6 +60,8 @@ pub struct View {
     pub(super) mark: u64,
 }
 
+crate::send_and_sync!(View { state, pin, mark });
+
 impl View {
     /// The mark of the publish that made this view.
     pub fn mark(&self) -> u64 {
