@@ -9,6 +9,7 @@
 
 pub mod accept;
 mod answer;
+mod authority;
 pub mod body;
 mod call_bodies;
 mod connection;

@@ -1,11 +1,12 @@
 //! The byte stream of a client: TCP, unix socket or TLS. Reads its first bytes in advance to recognize TLS and HTTP/2.
 
+use super::authority::{AuthorityFilter, FRAME_HEAD};
 use bytes::{Buf, BytesMut};
 use quorate_tls::ServerStream;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 
@@ -110,9 +111,6 @@ impl AsyncWrite for Stream {
 /// The bytes with which every HTTP/2 connection begins.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// Bytes of the header of the SETTINGS frame that must follow.
-const FRAME_HEAD: usize = 9;
-
 /// The version of HTTP that a client uses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Version {
@@ -125,6 +123,8 @@ pub enum Version {
 /// A stream whose first bytes are in a buffer.
 pub struct PeekedStream {
     first: BytesMut,
+    /// Fills the buffer from the stream, for as long as an HTTP/2 client needs that.
+    filter: Option<Box<AuthorityFilter>>,
     stream: Stream,
 }
 
@@ -139,10 +139,11 @@ impl PeekedStream {
         loop {
             let seen = first.len().min(PREFACE.len());
             if first[..seen] != PREFACE[..seen] {
-                return Ok((PeekedStream { first, stream }, Version::One));
+                return Ok((PeekedStream { first, filter: None, stream }, Version::One));
             }
             if first.len() >= PREFACE.len() + FRAME_HEAD {
-                return Ok((PeekedStream { first, stream }, Version::Two));
+                let filter = Some(Box::new(AuthorityFilter::new(first.split_off(PREFACE.len()))));
+                return Ok((PeekedStream { first, filter, stream }, Version::Two));
             }
             if stream.read_buf(&mut first).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
@@ -157,6 +158,21 @@ impl AsyncRead for PeekedStream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        let PeekedStream { first, filter, stream } = &mut *self;
+        while let Some(active) = filter.as_mut().filter(|_| first.is_empty()) {
+            if !active.pass(first)? {
+                *filter = None;
+            } else if first.is_empty() {
+                // The caller's buffer holds the bytes only until the filter has copied them.
+                let before = buffer.filled().len();
+                ready!(Pin::new(&mut *stream).poll_read(context, buffer))?;
+                if buffer.filled().len() == before {
+                    return Poll::Ready(Ok(()));
+                }
+                active.input.extend_from_slice(&buffer.filled()[before..]);
+                buffer.set_filled(before);
+            }
+        }
         if self.first.has_remaining() {
             let part = self.first.len().min(buffer.remaining());
             buffer.put_slice(&self.first[..part]);
