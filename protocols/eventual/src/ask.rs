@@ -81,6 +81,11 @@ impl Ask {
         }
     }
 
+    /// True for a change that may take further space. Deletions and changes of an expiry take none.
+    pub fn may_grow(&self) -> bool {
+        self.operation().is_some_and(crate::replica::may_grow)
+    }
+
     /// True for a change that takes effect once, however many replicas get it.
     pub(crate) fn is_repeatable_change(&self) -> bool {
         matches!(self, Ask::Serial(SerialOperation::Once { .. }))

@@ -50,14 +50,12 @@ pub enum Failure {
         /// The number of replicas.
         replicas: usize,
     },
-    /// An eventual keyspace has reached a limit; certainly not applied.
-    #[error(
-        "the keyspace has reached its limit of {limit} {unit}: delete keys, or raise the limit (quorate keyspace alter --max-{unit})"
-    )]
+    /// An eventual keyspace has reached a limit, or the disk of a member is nearly full; certainly not applied.
+    #[error("{}", full(*.limit, .unit))]
     Full {
-        /// The limit.
+        /// The limit; for a disk, the id of its member.
         limit: u64,
-        /// `keys` or `bytes`.
+        /// `keys`, `bytes` or `disk`.
         unit: &'static str,
     },
     /// No owner of a key in an eventual keyspace took the request; certainly not applied.
@@ -95,4 +93,15 @@ pub enum Failure {
     /// The state engine could not be read.
     #[error("{0}")]
     State(String),
+}
+
+fn full(limit: u64, unit: &str) -> String {
+    if unit == crate::full_disks::DISK {
+        return format!(
+            "database space exceeded: the disk of member {limit:x} is nearly full (NOSPACE): free some space there, delete keys, or drain that member"
+        );
+    }
+    format!(
+        "the keyspace has reached its limit of {limit} {unit}: delete keys, or raise the limit (quorate keyspace alter --max-{unit})"
+    )
 }

@@ -5,6 +5,7 @@
 
 use crate::apply::Services;
 use crate::inbox::Inbox;
+use crate::log_end::LogEnd;
 use quorate_base::{Input, Ticket};
 use quorate_node::{GroupId, Request, Tagged};
 use quorate_raft as raft;
@@ -155,7 +156,12 @@ fn size(write: &raft::Write) -> usize {
 }
 
 /// Runs the log thread until the queue is stopped. Any error of the log stops the member.
-pub fn run<D: Disk>(mut log: Log<D>, queue: Arc<LogQueue>, inbox: Arc<Inbox>, services: &Services) {
+pub fn run<D: Disk>(
+    (mut log, mut end): (Log<D>, LogEnd),
+    queue: Arc<LogQueue>,
+    inbox: Arc<Inbox>,
+    services: &Services,
+) {
     let (stats, fatal) = (&services.stats, &services.fatal);
     let mut rested = false;
     let mut written = 0;
@@ -163,7 +169,8 @@ pub fn run<D: Disk>(mut log: Log<D>, queue: Arc<LogQueue>, inbox: Arc<Inbox>, se
         queue.take(if rested { Duration::MAX } else { IDLE })
     {
         stats.log_waits(true);
-        let outcome = if writes.is_empty() && journals.is_empty() && removed.is_empty() {
+        let is_idle = writes.is_empty() && journals.is_empty() && removed.is_empty();
+        let outcome = if is_idle {
             // The first idle moment records the end of the synced part. After that only the spare segment may
             // need work, and then nothing until the next write.
             look_after(&mut log, &inbox, services, &mut rested)
@@ -191,9 +198,11 @@ pub fn run<D: Disk>(mut log: Log<D>, queue: Arc<LogQueue>, inbox: Arc<Inbox>, se
             queue.abandon();
             return;
         }
+        end.record(&log, !is_idle);
     }
-    if let Err(error) = log.sync() {
-        fatal.stop(error.to_string());
+    match log.sync() {
+        Ok(()) => end.record(&log, false),
+        Err(error) => fatal.stop(error.to_string()),
     }
 }
 

@@ -168,7 +168,8 @@ fn apply_logs(directory: &DataDir, label: &Meta) -> Result<BTreeMap<u64, Rescued
     let options = LogOptions { must_exist: true, ..LogOptions::new(label.incarnation) };
     let (mut log, recovered) =
         Log::open(directory.log_disk().map_err(say)?, options).map_err(say)?;
-    let resources = Resources::new(Limits::small());
+    let tables = crate::Descriptors::of_process().tables;
+    let resources = Resources::in_locked_directory(Limits::small(), tables);
     let mut states = BTreeMap::new();
     let strong =
         recovered.groups.iter().filter(|(id, group)| !crate::replicas::is_journal(**id, group));

@@ -10,12 +10,13 @@ use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
 use crate::identify::{Contents, Identified, identify};
 use crate::inbox::Inbox;
+use crate::log_end::LogEnd;
 use crate::log_writer;
 use crate::options::{find_member, group_config, node_config};
 use crate::peer_set::PeerSet;
 use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
 use crate::slow::SlowLog;
-use crate::{Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, replicas};
+use crate::{Descriptors, Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, replicas};
 use quorate_base::Dice;
 use quorate_node::catalogue::votes_after;
 use quorate_node::{Config, GroupId, Node, Strong};
@@ -40,6 +41,7 @@ struct Opened<D: Disk> {
     known: Arc<KnownPeers>,
     incarnation: u64,
     log: Log<D>,
+    log_end: LogEnd,
     /// All groups; group 0 is the first one.
     groups: Vec<(GroupId, OpenState, Restored)>,
     /// The leaderless keyspaces.
@@ -113,7 +115,8 @@ fn open<D: Disk>(
         }
         directory.discard_unlabelled_log().map_err(|e| say(&e))?;
     }
-    let resources = Resources::new(Limits::small());
+    let resources =
+        Resources::in_locked_directory(Limits::small(), Descriptors::of_process().tables);
     let state = match &label {
         Some(_) => Some(OpenState::open(&directory.state_path(), &resources)?),
         None => None,
@@ -138,6 +141,7 @@ fn open<D: Disk>(
     let disk = wrap(directory.log_disk().map_err(|e| say(&e))?);
     let (log, recovered, incarnation) =
         open_log(&directory, disk, label.as_ref(), own, &identified)?;
+    let log_end = LogEnd::open(directory.path(), incarnation, &log)?;
     let state = match state {
         Some(state) => state,
         None => OpenState::open(&directory.state_path(), &resources)?,
@@ -147,6 +151,7 @@ fn open<D: Disk>(
         known,
         incarnation,
         log,
+        log_end,
         groups: Vec::new(),
         journals: BTreeMap::new(),
         resources,
@@ -241,7 +246,7 @@ fn run<D: Disk>(
     listeners: Vec<TcpListener>,
     flag_peers: Vec<Peer>,
 ) -> Result<Host, String> {
-    let Opened { directory, known, incarnation: _, log, groups: opened, journals, resources } =
+    let Opened { directory, known, mut log, log_end, groups: opened, journals, resources, .. } =
         opened;
     let directory = Arc::new(directory);
     let mut dice = Dice::new(random_incarnation().map_err(|error| error.to_string())?);
@@ -253,6 +258,7 @@ fn run<D: Disk>(
         calls: Arc::new(crate::peers::calls::Calls::new(cuts.clone())),
         replicas: Arc::new(replicas::Replicas::new(cuts.clone())),
         cuts,
+        full_disks: Arc::default(),
         tokens: Arc::default(),
         checkpoints: Arc::default(),
         slow: SlowLog::new(options.slow_apply),
@@ -261,7 +267,7 @@ fn run<D: Disk>(
     });
     let (inbox, apply) = (Arc::default(), [Arc::default(), Arc::default()]);
     let (groups, restored) = share(opened, &mut dice, &apply, &inbox, &services)?;
-    services.replicas.open_all(journals, &directory, &resources)?;
+    services.replicas.open_all(journals, &mut log, &directory, &resources)?;
     let catalogue = groups.get(GroupId(0)).expect("every member has it");
     groups.all().iter().for_each(|group| group.quarantine.follow(catalogue.quarantine.is_wrong()));
     let (bulk, threads) = Default::default();
@@ -291,7 +297,7 @@ fn run<D: Disk>(
     };
     started("core", start_core(core_plan(&member, restored, listeners, flag_peers))?);
     let bulk = BulkThread { reader: log.reader(), fatal: member.services.fatal.clone() };
-    start_workers(&member.stopping, bulk, log, &directory, &member.inbox, &member.services)?;
+    start_workers(&member, bulk, (log, log_end), &directory)?;
     let follower = CatalogueThread::new(member.clone(), directory);
     started("catalogue", spawn("catalogue", move || follower.run())?);
     let replicas = replicas::Thread::new(member.clone(), Clock::start());
@@ -356,13 +362,12 @@ fn share(
 
 /// Starts the threads that write the log, apply entries and serve slow followers.
 fn start_workers<D: Disk>(
-    stopping: &Stopping,
+    member: &Member,
     bulk: BulkThread<D>,
-    log: Log<D>,
+    log: (Log<D>, LogEnd),
     directory: &Arc<DataDir>,
-    inbox: &Arc<Inbox>,
-    services: &Arc<Services>,
 ) -> Result<(), String> {
+    let Member { stopping, inbox, services, .. } = member;
     let mut threads = stopping.threads.lock().expect("no holder of this lock panics");
     for (name, queue) in ["apply", "apply-others"].into_iter().zip(&stopping.apply) {
         let (queue, services) = (queue.clone(), services.clone());

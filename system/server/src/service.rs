@@ -104,8 +104,25 @@ pub struct Service {
 }
 
 quorate_storage::send_and_sync!(Service {
-    host, limits, tokens, confirmed, audit, quota, budget, space, background, events, queue_wakes, surveys,
-    streams, redis, discovery, consul, ids, shards, load
+    host,
+    limits,
+    tokens,
+    confirmed,
+    audit,
+    quota,
+    budget,
+    space,
+    background,
+    events,
+    queue_wakes,
+    surveys,
+    streams,
+    redis,
+    discovery,
+    consul,
+    ids,
+    shards,
+    load
 });
 
 impl Service {
@@ -260,7 +277,7 @@ impl Service {
         self.check_write(&caller, &action).await?;
         self.quota.check(&action, &self.host)?;
         self.space.check_quota(&action).await?;
-        self.space.check_room(&action).await?;
+        self.space.check_room(&action, &self.host).await?;
         let mut span = trace::child("log and apply");
         match self.propose(caller, action).await {
             Ok(outcome) => {

@@ -6,6 +6,7 @@
 //! D/founded    the initial members, if this is one of them or a restored one
 //! D/learned    the member list that a later member received when it joined
 //! D/log/       segments of the replicated log
+//! D/log-end    how far the log was synced; the host writes it
 //! D/state/     the state engine of group 0
 //! D/groups/7/state/    the state engine of group 7
 //! D/groups/7.removed/  what is left of a group whose removal was interrupted

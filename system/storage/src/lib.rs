@@ -45,5 +45,6 @@ pub use real_disk::{RealDisk, RealFile};
 
 /// The advice at the end of errors about a member whose data is damaged or lost.
 pub const WITHOUT_ITS_DATA: &str = "the others go on without this member as long as they are a \
-     quorum; to have all members again, begin anew from a backup of one of them (quorate snapshot \
-     save, then quorate snapshot restore)";
+     quorum; run `quorate member replace ID` at one of them (`quorate member list` shows the ID), and start this \
+     member as it says, with an empty directory; only a cluster without a quorum needs a backup \
+     (quorate snapshot restore)";

@@ -99,7 +99,7 @@ fn run(settings: &Settings, mut config: quorate_server::Config, warnings: &[Stri
     if let Err(error) = process::raise_open_files() {
         warn!("the limit of open files stays as it is: {error}");
     }
-    let room = process::room_for_connections();
+    let room = quorate_host::Descriptors::of_process().clients;
     if config.edge.max_connections > room {
         if settings.is_given("max-connections") {
             warn!(

@@ -17,19 +17,6 @@ pub fn raise_open_files() -> io::Result<()> {
     Ok(rustix::process::setrlimit(Resource::Nofile, raised)?)
 }
 
-/// Open files reserved for tables, the log, peers and other needs of a member; at most half of the limit.
-const OWN_FILES: u64 = 512;
-
-/// How many client connections leave a member enough open files. Without any it could not write its tables.
-pub fn room_for_connections() -> usize {
-    let limit = rustix::process::getrlimit(Resource::Nofile).current;
-    limit.map_or(usize::MAX, connections_within)
-}
-
-fn connections_within(files: u64) -> usize {
-    usize::try_from(files.saturating_sub(OWN_FILES).max(files / 2)).unwrap_or(usize::MAX)
-}
-
 /// Asks the kernel to kill this process when its parent ends. `told` is the parent's process ID, if it is known.
 /// Returns false if the parent has ended already.
 pub fn exit_with_parent(told: Option<Pid>) -> io::Result<bool> {
@@ -141,11 +128,5 @@ mod tests {
         assert!(!has_parent(pid(7), pid(7), pid(1)), "it ended meanwhile");
         assert!(!has_parent(pid(7), pid(9), pid(9)), "an heir need not be process 1");
         assert!(has_parent(None, pid(1), pid(1)) && !has_parent(None, pid(7), pid(1)));
-    }
-
-    #[test]
-    fn connections_leave_files_for_the_member() {
-        let limits = [64, 300, 1_024, 20_000, 1_048_576];
-        assert_eq!(limits.map(connections_within), [32, 150, 512, 19_488, 1_048_064]);
     }
 }

@@ -43,6 +43,8 @@ pub struct Services {
     pub replicas: Arc<crate::replicas::Replicas>,
     /// The requests between members.
     pub calls: Arc<crate::peers::calls::Calls>,
+    /// The members whose disks are nearly full.
+    pub full_disks: Arc<crate::full_disks::FullDisks>,
     /// Simple tokens of users who logged in.
     pub tokens: Arc<crate::Tokens>,
     /// Applied checkpoints of the members' audit logs.

@@ -11,6 +11,7 @@ pub use quorate_eventual::{
 pub use quorate_quorum::{KeyState, Usage};
 pub use rule::{Context, MAX_SIBLINGS, OperationId, Rule, rule_of};
 
+use crate::full_disks::FullDisks;
 use crate::replicas::{Group, Published, Replicas};
 use crate::{Failure, Host, SharedSession};
 use bytes::Bytes;
@@ -34,6 +35,7 @@ const MAX_PENDING: usize = 100_000;
 pub struct Eventual {
     replicas: Arc<Replicas>,
     group: Arc<Group>,
+    full_disks: Arc<FullDisks>,
     /// R and W of requests that do not choose.
     quorums: (usize, usize),
     /// All requests are for serial keys.
@@ -82,6 +84,7 @@ impl Host {
         Some(Eventual {
             replicas,
             group,
+            full_disks: self.member.services.full_disks.clone(),
             quorums,
             is_serial: false,
             rule,
@@ -191,6 +194,10 @@ impl Eventual {
     fn begin(&self, member: Option<NodeId>, key: Bytes, mut ask: Ask) -> Result<Waiting, Failure> {
         if self.group.pending.load(Ordering::Relaxed) >= MAX_PENDING {
             return Err(Failure::TooManyRequests { limit: MAX_PENDING });
+        }
+        if ask.may_grow() {
+            let owns = |node| self.group.published.load().layout.owners_of(&key).contains(node);
+            self.full_disks.check(owns)?;
         }
         self.group.pending.fetch_add(1, Ordering::Relaxed);
         let session = self.session.clone().filter(|_| member.is_none());

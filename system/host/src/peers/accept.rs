@@ -43,9 +43,6 @@ const READ_BUFFER: usize = 64 << 10;
 /// The least free space of the read buffer before a read.
 const SMALLEST_READ: usize = 8 << 10;
 
-/// Most connections without a greeting. At the limit the oldest one is closed.
-const MAX_HALF_OPEN: usize = 256;
-
 /// Bytes of the buffer that a greeting is read into.
 const GREETING_BUFFER: usize = 4 << 10;
 
@@ -88,7 +85,7 @@ pub struct ActivePeer {
 
 /// Accepts connections from peers until the core ends.
 pub async fn serve(listener: TcpListener, acceptor: Rc<Acceptor>) {
-    let half_open = HalfOpen::new(MAX_HALF_OPEN);
+    let half_open = HalfOpen::new(crate::Descriptors::of_process().greetings);
     loop {
         match listener.accept().await {
             Ok((stream, from)) => {

@@ -26,7 +26,7 @@ use quorate_node::catalogue::RunningGroup;
 use quorate_quorum::Usage;
 use quorate_ring::Layout;
 use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
-use quorate_storage::{DataDir, WITHOUT_ITS_DATA};
+use quorate_storage::{DataDir, Disk, Log, Record, WITHOUT_ITS_DATA};
 use quorate_store::Keyspace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -245,6 +245,7 @@ impl Replicas {
     }
 
     /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of the first one.
+    /// Returns the number of the last write in the state.
     ///
     /// # Errors
     /// A sentence for the operator.
@@ -254,7 +255,7 @@ impl Replicas {
         path: &Path,
         resources: &Resources,
         (first, tail): (u64, Vec<Bytes>),
-    ) -> Result<(), String> {
+    ) -> Result<u64, String> {
         let say = |error: &dyn std::fmt::Display| format!("the state of {id}: {error}");
         let generations = Generations::open_with(path, ENGINE, resources).map_err(|e| say(&e))?;
         let engine = generations.open_current().map_err(|e| say(&e))?;
@@ -272,22 +273,30 @@ impl Replicas {
         locked(&self.open).insert(id, None);
         let opened = Opened { id, engine, applied, tail, last, generations };
         self.give(|work| work.opened.push(opened));
-        Ok(())
+        Ok(applied)
     }
 
     /// Opens all groups that the log has.
     ///
     /// # Errors
     /// A sentence for the operator.
-    pub fn open_all(
+    pub fn open_all<D: Disk>(
         &self,
         journals: Journals,
+        log: &mut Log<D>,
         directory: &DataDir,
         resources: &Resources,
     ) -> Result<(), String> {
         for (id, journal) in journals {
             let path = directory.create_group(id.0).map_err(|error| error.to_string())?;
-            self.open(id, &path, resources, journal)?;
+            let next = journal.0 + journal.1.len() as u64;
+            let applied = self.open(id, &path, resources, journal)?;
+            if applied >= next {
+                // The log has lost writes that the state has. The journal continues after them.
+                let skip =
+                    Record::Snapshot { group: id.0, index: applied, term: 0, config: Bytes::new() };
+                log.append(&[skip]).map_err(|error| error.to_string())?;
+            }
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use quorate_discovery::{self as discovery, Check, Error, Instance, Report, catal
 use quorate_store::{Caller, Draft};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 use tonic::Status;
 
 /// The most checks that one member runs.
@@ -25,13 +26,16 @@ const HEARTBEAT_ATTEMPTS: usize = 5;
 pub async fn run(service: &Arc<Service>) {
     let shared = &service.discovery;
     let has_work = tokio::sync::Notify::new();
+    // A probe that found no descriptor would call a healthy service critical, so it waits for one.
+    let descriptors = Arc::new(Semaphore::new(quorate_host::Descriptors::of_process().probes));
     let probes = async {
         loop {
             let attempts = shared.monitor().tick(shared.now());
             for attempt in attempts {
                 shared.probes.count();
-                let shared = shared.clone();
+                let (shared, descriptors) = (shared.clone(), descriptors.clone());
                 tokio::spawn(async move {
+                    let _descriptor = descriptors.acquire().await;
                     let (status, output) = probe::run(&shared.options, &attempt).await;
                     shared.monitor().finish(&attempt, status, &output);
                 });

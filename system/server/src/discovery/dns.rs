@@ -18,8 +18,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::{Semaphore, watch};
 
-/// The most TCP connections. Further ones are closed at once.
-const MAX_CONNECTIONS: usize = 1024;
 /// The time that a TCP client has for sending a query and reading its response.
 const IDLE: Duration = Duration::from_secs(10);
 /// The most datagrams that are answered before the rights are checked again and other tasks get a turn.
@@ -65,7 +63,8 @@ pub fn start(
     threads: usize,
     stopped: &watch::Receiver<bool>,
 ) -> Result<(), ServeError> {
-    let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    // Further TCP connections are closed at once.
+    let connections = Arc::new(Semaphore::new(quorate_host::Descriptors::of_process().dns));
     let start = |number| -> io::Result<()> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         for Sockets(udp, tcp) in sockets {

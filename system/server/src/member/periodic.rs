@@ -74,7 +74,8 @@ pub async fn run(
     let users = crate::access::users::keep_confirmed(service);
     let discovery = crate::discovery::run(service);
     let retention = crate::streams::apply_retention(service);
-    let state = async { tokio::join!(space, compact, compare, downgrade, retention) };
+    let full_disk = crate::member::space::report_full_disk(&service.host);
+    let state = async { tokio::join!(space, full_disk, compact, compare, downgrade, retention) };
     let consul = crate::consul::run(service, &extensions.consul);
     let shards = crate::shards::upkeep::run(service);
     let services = async { tokio::join!(redis, discovery, consul, shards) };

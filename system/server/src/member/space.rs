@@ -1,17 +1,19 @@
 //! Checks that a write fits into the quota and onto this member's disk.
 //!
 //! Every entry in the log must be applied. If that fills a member's disk, the member stops, and stops again after each
-//! restart. The member that receives a call therefore checks large writes before they are replicated. It knows only its
-//! own disk; the NOSPACE alarm tells the other members.
+//! restart. The member that receives a call therefore checks large writes before they are replicated. It measures only its
+//! own disk. A member whose disk is nearly full tells the others ([`report_full_disk`]), and raises the NOSPACE alarm.
 
 use crate::errors;
 use bytes::Bytes;
+use quorate_base::NodeId;
 use quorate_host::{Host, View};
 use quorate_store::touch::{self, By, Right, Touch};
 use quorate_store::{Action, Alarm, AlarmKind, KeyRange, validate};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use tokio::time::timeout;
 use tonic::Status;
 
 /// With fewer free bytes the member raises the NOSPACE alarm and takes no puts, so that there is space for deletes and
@@ -29,6 +31,40 @@ pub const FOR_MERGES: u64 = SPACE_RESERVE / 2;
 
 /// How long a measured value of the free space is used.
 const FRESH: Duration = Duration::from_millis(20);
+
+/// The first bytes of the report of a full disk; the id of its member follows. No call to a shard begins with them.
+const REPORT: &[u8] = b"\0full disk";
+
+/// Members understand such reports from this level on.
+const REPORT_LEVEL: u32 = 11;
+
+/// The time between two looks at the free space, for each [`SCARCE`] of it, and at most. No disk fills faster.
+const LOOK_EVERY: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2)];
+
+/// Tells all members, this one included, for as long as this member's disk is nearly full; never returns.
+pub async fn report_full_disk(host: &Host) {
+    let me = NodeId(host.member_id());
+    let report = Bytes::from([REPORT, &me.0.to_be_bytes()].concat());
+    loop {
+        let free = host.free_bytes().unwrap_or(u64::MAX);
+        if free < SPACE_RESERVE {
+            host.report_full_disk(me);
+            let others = host.members().into_iter().map(|member| member.id);
+            for id in others.filter(|id| *id != me && host.level_of_member(*id) >= REPORT_LEVEL) {
+                let (host, report) = (host.clone(), report.clone());
+                tokio::spawn(timeout(LOOK_EVERY[1], async move { host.call(id, report).await }));
+            }
+        }
+        let steps = u32::try_from(free / SCARCE).unwrap_or(u32::MAX).max(1);
+        tokio::time::sleep((LOOK_EVERY[0] * steps).min(LOOK_EVERY[1])).await;
+    }
+}
+
+/// Records the request of another member if it is the report of a full disk. Returns true if it is one.
+pub fn take_report(host: &Host, request: &[u8]) -> bool {
+    let member = request.strip_prefix(REPORT).and_then(|id| id.try_into().ok());
+    member.map(|id| host.report_full_disk(NodeId(u64::from_be_bytes(id)))).is_some()
+}
 
 /// What decides whether a write still fits.
 pub struct Space {
@@ -80,13 +116,16 @@ impl Space {
 
     /// Refuses a write that would fill the disk. A delete writes the deleted pairs again, into history, and a large delete
     /// temporarily takes twice that space.
-    pub async fn check_room(&self, action: &Action) -> Result<(), Status> {
-        let Some(free) = self.free() else { return Ok(()) };
-        if free < SPACE_RESERVE && validate::cost(action) > 0 {
-            self.raise_no_space().await;
-            return Err(errors::no_space());
+    pub async fn check_room(&self, action: &Action, keyspace: &Host) -> Result<(), Status> {
+        let free = self.free().unwrap_or(u64::MAX);
+        if validate::cost(action) > 0 {
+            if free < SPACE_RESERVE {
+                self.raise_no_space().await;
+                return Err(errors::no_space());
+            }
+            keyspace.check_disks().map_err(|_| errors::no_space())?;
         }
-        let moved = moved_by(action, &self.host.view())?;
+        let moved = moved_by(action, &keyspace.view())?;
         let kept = if moved < LARGE_DELETE { FOR_MERGES } else { SPACE_RESERVE };
         let needed = 2 * moved + kept;
         if moved > 0 && free < needed {

@@ -163,6 +163,9 @@ pub(super) async fn answer(service: Arc<Service>, incoming: IncomingCall) {
     if let Some(response) = crate::monitor::peers::respond(&service, &incoming.request).await {
         return incoming.respond(response);
     }
+    if crate::member::space::take_report(&service.host, &incoming.request) {
+        return incoming.respond(Bytes::new());
+    }
     let mut response = Vec::new();
     if let Some((group, call)) = Codec::decode(incoming.request.clone()) {
         response = respond(&service, group, call).await.encode();

@@ -124,7 +124,11 @@ async fn admit(service: &Service, host: &Host, step: Step) -> Result<Step, Resul
         return Err(Err(lost(host, &Failure::TooManyRequests { limit: MAX_APPLY_LAG as usize })));
     }
     let action = Action::Shard(vec![step]);
-    service.space.check_room(&action).await.map_err(|_| Ok(Reply::Refused(StoreError::NoSpace)))?;
+    service
+        .space
+        .check_room(&action, host)
+        .await
+        .map_err(|_| Ok(Reply::Refused(StoreError::NoSpace)))?;
     let Action::Shard(mut steps) = action else { unreachable!("it was just made") };
     let (step, catalogue) = (steps.remove(0), host.catalogue());
     let shard = catalogue.keyspaces().get(host.group().0);

@@ -2,6 +2,7 @@
 
 use crate::WITHOUT_ITS_DATA;
 use quorate_engine::EngineError;
+use rustix::io::Errno;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -53,6 +54,9 @@ pub enum StateError {
 fn cure(source: &std::io::Error) -> &'static str {
     match source.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => "the disk is full: free some space",
+        _ if matches!(Errno::from_io_error(source), Some(Errno::MFILE | Errno::NFILE)) => {
+            "raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)"
+        }
         _ => "repair the disk or its permissions",
     }
 }

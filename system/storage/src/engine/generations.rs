@@ -5,7 +5,7 @@
 //! generation is opened, depending on the rename. Opening the directory removes all other generations.
 //!
 //! ```text
-//! D/LOCK          held while a process uses the directory
+//! D/LOCK          held while a process uses the directory, unless it has locked one around it
 //! D/CURRENT       "quorate-state 1 gen 7\n"
 //! D/gen-7/        the tables of an engine
 //! ```
@@ -33,14 +33,14 @@ pub struct Generations {
     greatest: u64,
     /// Replaced generations that views may still read.
     replaced: Vec<(u64, Weak<Path>)>,
-    lock: File,
+    lock: Option<File>,
 }
 
 /// Releases the lock at once. Closing the file is not enough: a child process that another thread
 /// is just starting has a copy of the descriptor until it executes its program.
 impl Drop for Generations {
     fn drop(&mut self) {
-        let _ = self.lock.unlock();
+        let _ = self.lock.as_ref().map(File::unlock);
     }
 }
 
@@ -71,7 +71,7 @@ impl Generations {
         resources: &Resources,
     ) -> Result<Generations, StateError> {
         std::fs::create_dir_all(dir).map_err(StateError::io("create", dir))?;
-        let lock = take_lock(&dir.join(LOCK))?;
+        let lock = resources.locks().then(|| take_lock(&dir.join(LOCK))).transpose()?;
         let current = match read_pointer(&dir.join(POINTER))? {
             Some(current) => current,
             None => {

@@ -56,6 +56,8 @@ pub struct Resources(Arc<Inner>);
 struct Inner {
     cache: Arc<Cache>,
     files: Arc<DescriptorTable>,
+    /// True if each state directory needs a lock file of its own.
+    locks: bool,
     common: Arc<Common>,
     /// The way to the thread that frees memory; `None` when that thread must end.
     garbage: Option<Sender<Garbage>>,
@@ -75,16 +77,25 @@ impl Resources {
     /// # Panics
     /// When the operating system has no threads left.
     pub fn new(limits: Limits) -> Resources {
-        Resources::start(limits, THREADS, OPEN_FILES)
+        Resources::start(limits, THREADS, OPEN_FILES, true)
+    }
+
+    /// The resources of engines whose directories lie in one that the caller has locked. The engines take no locks, so
+    /// their number is not limited by descriptors. Together they keep at most `open_tables` files open.
+    ///
+    /// # Panics
+    /// When the operating system has no threads left.
+    pub fn in_locked_directory(limits: Limits, open_tables: usize) -> Resources {
+        Resources::start(limits, THREADS, open_tables, false)
     }
 
     /// The resources of a single engine, which limits its memtables itself.
     pub(super) fn of_one(options: &Options) -> Resources {
         let limits = Limits { cache_bytes: options.cache_bytes, memtable_bytes: usize::MAX };
-        Resources::start(limits, 1, OPEN_FILES / 2)
+        Resources::start(limits, 1, OPEN_FILES / 2, true)
     }
 
-    fn start(limits: Limits, threads: usize, open_files: usize) -> Resources {
+    fn start(limits: Limits, threads: usize, open_files: usize, locks: bool) -> Resources {
         let common = Arc::new(Common {
             flushes: Workers::default(),
             merges: Workers::default(),
@@ -105,10 +116,15 @@ impl Resources {
         Resources(Arc::new(Inner {
             cache: Arc::new(Cache::with_capacity_bytes(limits.cache_bytes)),
             files: Arc::new(DescriptorTable::new(open_files)),
+            locks,
             common,
             garbage: Some(garbage),
             threads: started,
         }))
+    }
+
+    pub(super) fn locks(&self) -> bool {
+        self.0.locks
     }
 
     pub(super) fn cache(&self) -> Arc<Cache> {

@@ -150,6 +150,12 @@ impl<D: Disk> Log<D> {
         self.stats
     }
 
+    /// The number of the newest segment, and the offset in it up to which the log is synced. A log that is opened again
+    /// has at least this end.
+    pub fn synced_end(&self) -> (u64, u64) {
+        (self.active.segment.epoch, self.active.synced)
+    }
+
     /// Bytes of all segment files that the log keeps.
     pub fn retained_bytes(&self) -> u64 {
         self.shared.catalog().segments.values().map(|segment| segment.capacity).sum()
