@@ -3,9 +3,7 @@
 #
 #   build-etcd.sh OUTDIR     leaves OUTDIR/etcd and OUTDIR/etcdctl, and prints their version.
 #
-# A second run finds what the first one built and does nothing. Without a Go toolchain there is
-# nothing to build with: the script says so and succeeds, and the tests that wanted a real etcd
-# skip themselves in the same way.
+# A second run finds what the first one built and does nothing. It needs a Go toolchain.
 set -eu
 
 if [ $# -ne 1 ]; then
@@ -15,11 +13,6 @@ fi
 mkdir -p "$1"
 out=$(cd "$1" && pwd)
 here=$(cd "$(dirname "$0")" && pwd)
-
-if ! command -v go >/dev/null 2>&1; then
-    echo "skipped: no Go toolchain"
-    exit 0
-fi
 
 cd "$here/go"
 want=$(sed -n 's|^.*go.etcd.io/etcd/server/v3 v||p' go.mod)

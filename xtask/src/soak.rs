@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 13] = [
+const STEPS: [Step; 15] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -81,6 +81,18 @@ const STEPS: [Step; 13] = [
         command: "cargo test -p quorate --test all storm",
     },
     Step {
+        name: "formats",
+        what: "every kind of data, written by this build and read back from its directory and its backups",
+        environment: &[],
+        command: "cargo test -p quorate --test all soak_every_kind -- --ignored",
+    },
+    Step {
+        name: "upgrade",
+        what: "a rolling upgrade from the first release",
+        environment: &[],
+        command: ".ci/upgrade-from ff8fe1f",
+    },
+    Step {
         name: "mutants",
         what: "bugs that are put back, found by stories, the model checker and seeds",
         environment: &[],
@@ -90,7 +102,7 @@ const STEPS: [Step; 13] = [
         name: "redis",
         what: "300,000 random commands to a real Redis and to Quorate (needs redis-server 7.0)",
         environment: &[("QUORATE_REDIS_SEEDS", "200")],
-        command: "cargo test -p quorate --test all redis::differ",
+        command: "cargo test -p quorate --test all redis::differ -- --ignored",
     },
     Step {
         name: "differ",

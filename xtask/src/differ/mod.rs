@@ -86,8 +86,7 @@ pub struct Arguments {
 /// Compares the servers. Fails if a response differs.
 pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
     let Some(etcd) = &arguments.etcd_bin else {
-        println!("skipped: no etcd to compare with; QUORATE_ETCD_BIN or --etcd-bin names one");
-        return Ok(());
+        return Err("no etcd to compare with: name one in QUORATE_ETCD_BIN or --etcd-bin; tests/foreign/build-etcd.sh builds it".into());
     };
     let runtime =
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;

@@ -136,7 +136,7 @@ pub fn lattice(seed: u64) -> Result<(), String> {
 /// `cargo test --release -p quorate-crdt -- --ignored --nocapture`
 #[test]
 #[ignore = "takes ten seconds in a release build: `cargo xtask soak` runs it"]
-fn a_million_merges_are_least_upper_bounds() {
+fn soak_a_million_merges_are_least_upper_bounds() {
     let seeds = 2_000;
     for seed in 0..seeds {
         assert_eq!(lattice(1_000_000 + seed), Ok(()), "seed {seed}");

@@ -1,6 +1,6 @@
 //! Random operations, on a value and on a real Redis: both give the same answers and have the same contents.
 //!
-//! The test starts Debian's `redis-server` 7.0 on a socket of its own. It says that it is skipped where that program is missing.
+//! The test starts Debian's `redis-server` 7.0 on a socket of its own.
 
 use crate::random;
 use crate::replica::{NOW, Replica};
@@ -30,8 +30,7 @@ struct Server {
 }
 
 impl Server {
-    /// None if the program is missing.
-    fn start() -> Option<Server> {
+    fn start() -> Server {
         let directory = tempfile::tempdir().expect("a directory");
         let socket = directory.path().join("redis");
         let process = Command::new("redis-server")
@@ -42,16 +41,12 @@ impl Server {
             .arg(directory.path())
             .stdout(Stdio::piped())
             .spawn();
-        let mut process = match process {
-            Ok(process) => process,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
-            Err(error) => panic!("redis-server does not start: {error}"),
-        };
+        let mut process = process.expect("redis-server is installed");
         let mut lines = BufReader::new(process.stdout.take().expect("a pipe")).lines();
         let is_ready = lines.any(|line| line.expect("a line").contains("ready to accept"));
         assert!(is_ready, "redis-server has ended: {:?}", process.wait());
         let connection = BufReader::new(UnixStream::connect(&socket).expect("a connection"));
-        Some(Server { process, connection, _directory: directory })
+        Server { process, connection, _directory: directory }
     }
 
     fn call(&mut self, command: &[Bytes]) -> Reply {
@@ -224,13 +219,9 @@ fn contents_in_redis(server: &mut Server, key: &str) -> (Reply, Reply, Reply) {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0"]
 fn one_node_does_what_redis_does() {
-    let Some(mut server) = Server::start() else {
-        // Tests that pass do not show what they print, but what they write to the stream itself.
-        writeln!(std::io::stderr(), "SKIPPED: redis-server is missing, so nothing was compared")
-            .expect("an open stream");
-        return;
-    };
+    let mut server = Server::start();
     // Both clocks are between these times.
     let times = [NOW / 2, NOW * 2, NOW * 3];
     let operations = 30_000;

@@ -86,7 +86,7 @@ pub fn issued_once(seed: u64) -> Result<(), String> {
 /// `cargo test --release -p quorate-ids -- --ignored --nocapture`
 #[test]
 #[ignore = "takes minutes in a development build: `cargo xtask soak` runs it"]
-fn a_billion_ids_differ() {
+fn soak_a_billion_ids_differ() {
     let (mut ids, mut seed) = (0, 1_000);
     while ids < 1_000_000_000 {
         ids +=

@@ -177,9 +177,10 @@ impl Differences {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn wrong_arguments_have_the_errors_of_redis() {
     let options = ["--cluster-enabled", "yes"];
-    let (Some(redis), Some(cluster)) = (Redis::start(&[]), Redis::start(&options)) else { return };
+    let (redis, cluster) = (Redis::start(&[]), Redis::start(&options));
     let mut dice = Dice::new(1);
     let mut keys = redis.connect();
     let mut differences = Differences::default();
@@ -219,8 +220,9 @@ fn wrong_arguments_have_the_errors_of_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn unknown_commands_are_quoted_as_in_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut dice = Dice::new(2);
     let mut differences = Differences::default();
     let mut connection = redis.connect();
@@ -243,8 +245,9 @@ fn unknown_commands_are_quoted_as_in_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn every_command_of_redis_is_known_or_absent() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let Value::Many(_, names) = redis.connect().ask_words("command list") else {
         panic!("no list")
     };
@@ -281,8 +284,9 @@ fn comparable(mut value: Value) -> Value {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn command_info_is_the_one_of_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut connection = redis.connect();
     let mut differences = Differences::default();
     for protocol in [Protocol::Resp2, Protocol::Resp3] {
@@ -300,8 +304,9 @@ fn command_info_is_the_one_of_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn the_keys_of_requests_are_those_of_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut connection = redis.connect();
     let mut dice = Dice::new(3);
     let mut differences = Differences::default();
@@ -333,8 +338,9 @@ fn the_keys_of_requests_are_those_of_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn broken_streams_have_the_errors_of_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut dice = Dice::new(4);
     let mut differences = Differences::default();
     let start =
@@ -375,9 +381,10 @@ fn broken_streams_have_the_errors_of_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn values_are_written_as_in_redis() {
     type Write = fn(&mut Reply);
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut connection = redis.connect();
     let values: [(&str, Write); 10] = [
         ("string", |reply| reply.bulk("Hello World")),
@@ -410,8 +417,9 @@ fn values_are_written_as_in_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn patterns_are_those_of_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut connection = redis.connect();
     let mut dice = Dice::new(5);
     let keys = (0..200).map(|_| random_text(b"abc-]^*\\[", 5, &mut dice));
@@ -439,8 +447,9 @@ fn patterns_are_those_of_redis() {
 }
 
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn slots_are_those_of_redis() {
-    let Some(redis) = Redis::start(&["--cluster-enabled", "yes"]) else { return };
+    let redis = Redis::start(&["--cluster-enabled", "yes"]);
     let mut connection = redis.connect();
     let mut dice = Dice::new(6);
     for _ in 0..3000 {
@@ -452,8 +461,9 @@ fn slots_are_those_of_redis() {
 
 /// Redis calculates in binary with 64 digits, so the test keeps to sums that these digits can hold.
 #[test]
+#[ignore = "needs redis-server 7.0.15"]
 fn decimal_sums_are_those_of_redis() {
-    let Some(redis) = Redis::start(&[]) else { return };
+    let redis = Redis::start(&[]);
     let mut connection = redis.connect();
     let mut dice = Dice::new(7);
     for _ in 0..3000 {

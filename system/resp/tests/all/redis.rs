@@ -19,15 +19,12 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// Starts a server on a socket in a new directory. Returns nothing, and says so, if the right
-    /// version is not installed.
-    pub fn start(options: &[&str]) -> Option<Redis> {
+    /// Starts a server on a socket in a new directory.
+    pub fn start(options: &[&str]) -> Redis {
         let version = Command::new("redis-server").arg("--version").output();
-        let version = version.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
-        if !version.as_ref().is_ok_and(|version| version.contains(VERSION)) {
-            eprintln!("skipped: needs redis-server {VERSION}, found {version:?}");
-            return None;
-        }
+        let version = version.expect("redis-server is installed").stdout;
+        let version = String::from_utf8_lossy(&version);
+        assert!(version.contains(VERSION), "the texts are those of {VERSION}, not of {version}");
         let directory = tempfile::tempdir().expect("a directory");
         // In cluster mode, all servers without a client port would use port 10000 for their bus.
         let bus = std::net::TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr());
@@ -49,7 +46,7 @@ impl Redis {
             assert!(ended.is_none() && Instant::now() < deadline, "redis-server: {ended:?}");
             std::thread::sleep(Duration::from_millis(5));
         }
-        Some(redis)
+        redis
     }
 
     /// Opens a connection.

@@ -75,10 +75,8 @@ fn model(seed: u64, mark: u64) -> BTreeMap<Vec<u8>, Vec<u8>> {
     state
 }
 
-/// Runs only as a child: continues after the directory's mark, prints each synced mark, and aborts.
-#[test]
-fn child() {
-    let Ok(task) = std::env::var(CHILD) else { return };
+/// The work of a child: continues after the directory's mark, prints each synced mark, and aborts.
+fn child(task: &str) {
     let mut words = task.splitn(3, ' ');
     let mut number = || words.next().unwrap().parse::<u64>().unwrap();
     let (seed, round) = (number(), number());
@@ -111,7 +109,12 @@ fn child() {
 
 fn run_child(dir: &Path, seed: u64, round: u64) {
     let status = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "engine_crash::child", "--test-threads", "1"])
+        .args([
+            "--exact",
+            "engine_crash::opens_at_a_published_state_after_every_crash",
+            "--test-threads",
+            "1",
+        ])
         .env(CHILD, format!("{seed} {round} {}", dir.display()))
         .stdout(Stdio::null())
         .stderr(Stdio::null())
@@ -191,8 +194,8 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn opens_at_a_published_state_after_every_crash() {
-    if std::env::var(CHILD).is_ok() {
-        return;
+    if let Ok(task) = std::env::var(CHILD) {
+        return child(&task);
     }
     let mut opened_later_than_told = 0;
     for seed in 1..=12 {

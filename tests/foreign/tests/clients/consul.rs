@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::harness::ports::free_ports;
 use crate::harness::{Cluster, quorate};
 use crate::redis::{names, run};
-use crate::tools::{Following, finish_within, skip, texts};
+use crate::tools::{Following, finish_within, texts};
 
 /// How long a build, a download or the Go tests may take.
 const LONG: Duration = Duration::from_secs(600);
@@ -38,14 +38,6 @@ fn place(name: &str) -> PathBuf {
     let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     std::fs::create_dir_all(&place).expect("a directory");
     place
-}
-
-fn has(tool: &str, version: &str) -> bool {
-    let has = Command::new(tool).arg(version).output().is_ok_and(|output| output.status.success());
-    if !has {
-        skip(tool, &format!("no {tool} on the PATH"));
-    }
-    has
 }
 
 /// Runs a long command that must succeed. Returns its standard output.
@@ -98,10 +90,8 @@ fn until(expected: &Value, observe: impl Fn() -> Value) {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn the_go_client_passes_its_own_tests() {
-    if !has("go", "version") {
-        return;
-    }
     let place = place("consul-go");
     let go = |words: &str, output: &str, package: &str| {
         let mut go = Command::new("go");
@@ -127,8 +117,9 @@ fn the_go_client_passes_its_own_tests() {
 }
 
 #[test]
+#[ignore = "needs Node"]
 fn the_npm_client_works() {
-    let Some(etcd3) = crate::node_etcd3::program() else { return };
+    let etcd3 = crate::node_etcd3::program();
     let types = "--noEmit --strict --allowJs --checkJs --skipLibCheck --module nodenext --target es2023 --types node";
     for (tool, options) in [("tsc", types), ("oxlint", "-D correctness -D suspicious")] {
         let mut check = Command::new(etcd3.with_file_name("node_modules/.bin").join(tool));
@@ -143,10 +134,8 @@ fn the_npm_client_works() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_python_client_works() {
-    if !has("python3", "--version") {
-        return;
-    }
     let (place, mut pip) = (place("py-consul"), Command::new("python3"));
     pip.args("-m pip install -q --upgrade --no-deps --require-hashes --platform any -r".split(' '));
     pip.arg(sources().join("requirements.txt")).arg("--target").arg(&place);
@@ -159,10 +148,9 @@ fn the_python_client_works() {
 }
 
 #[test]
+#[ignore = "needs QUORATE_PROMETHEUS"]
 fn prometheus_scrapes_the_registered_instances() {
-    let Some(program) = std::env::var_os("QUORATE_PROMETHEUS") else {
-        return skip("prometheus", "QUORATE_PROMETHEUS names no Prometheus");
-    };
+    let program = std::env::var_os("QUORATE_PROMETHEUS").expect("QUORATE_PROMETHEUS is set");
     let (directory, members) = (tempfile::tempdir().expect("a directory"), cluster().endpoints());
     let discovery =
         json!({"server": addresses()[1], "services": ["metrics"], "refresh_interval": "200ms"});
@@ -192,10 +180,8 @@ fn prometheus_scrapes_the_registered_instances() {
 }
 
 #[test]
+#[ignore = "needs HAProxy"]
 fn haproxy_follows_the_srv_records() {
-    if !has("haproxy", "-v") {
-        return;
-    }
     let (directory, members) = (tempfile::tempdir().expect("a directory"), addresses());
     let (own, dns) = (format!("127.0.0.1:{}", free_ports(1)[0]), cluster().dns(2));
     let config = format!(

@@ -6,6 +6,7 @@ use crate::harness::Cluster;
 use crate::tools::etcdctls;
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_lists_members() {
     for ctl in etcdctls(Cluster::shared()) {
         let list = ctl.run(&["member", "list"]);
@@ -30,6 +31,7 @@ fn etcdctl_lists_members() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_tells_the_status_of_every_endpoint() {
     for ctl in etcdctls(Cluster::shared()) {
         let json = ctl.run(&["endpoint", "status", "-w", "json"]);
@@ -60,6 +62,7 @@ fn etcdctl_tells_the_status_of_every_endpoint() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_finds_every_endpoint_healthy() {
     for ctl in etcdctls(Cluster::shared()) {
         // 3.4 tells the good news on its standard error.
@@ -83,6 +86,7 @@ fn etcdctl_finds_every_endpoint_healthy() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_compares_hashes() {
     // A cluster of its own, where nobody writes between one member's answer and the next.
     let cluster = Cluster::start();
@@ -108,6 +112,7 @@ fn etcdctl_compares_hashes() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_saves_a_snapshot() {
     for ctl in etcdctls(Cluster::shared()) {
         ctl.run(&["put", &ctl.keys("snapshot"), "v"]);
@@ -123,6 +128,7 @@ fn etcdctl_saves_a_snapshot() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_lists_alarms_and_defragments() {
     for ctl in etcdctls(Cluster::shared()) {
         assert_eq!(ctl.run(&["alarm", "list"]), "");
@@ -136,6 +142,7 @@ fn etcdctl_lists_alarms_and_defragments() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_fails_with_its_exit_codes() {
     for ctl in etcdctls(Cluster::shared()) {
         let (code, complaint) = ctl.fail(&["put", "", "v"]);

@@ -22,6 +22,7 @@ fn number(json: &str, pointer: &str) -> i64 {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_puts_gets_and_deletes() {
     each("kv", |ctl, key| {
         let (a, b) = (key("a"), key("b"));
@@ -39,6 +40,7 @@ fn etcdctl_puts_gets_and_deletes() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_gets_ranges_orders_and_old_revisions() {
     each("range", |ctl, key| {
         for (name, value) in [("a", "3"), ("b", "2"), ("c", "1")] {
@@ -82,6 +84,7 @@ fn is_new(ctl: &Etcdctl) -> bool {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_runs_transactions() {
     each("txn", |ctl, key| {
         let (a, b) = (key("a"), key("b"));
@@ -96,6 +99,7 @@ fn etcdctl_runs_transactions() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_watches_from_a_revision() {
     each("watch", |ctl, key| {
         let (a, prefix) = (key("a"), key(""));
@@ -113,6 +117,7 @@ fn etcdctl_watches_from_a_revision() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_manages_leases() {
     each("lease", |ctl, key| {
         let granted = ctl.run(&["lease", "grant", "60"]);
@@ -142,6 +147,7 @@ fn etcdctl_manages_leases() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_holds_locks_over_plain_keys_and_leases() {
     each("lock", |ctl, key| {
         let name = key("l");
@@ -159,6 +165,7 @@ fn etcdctl_holds_locks_over_plain_keys_and_leases() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_compacts() {
     // A cluster of its own: a compaction would pull history from under the other tests.
     let cluster = Cluster::start();

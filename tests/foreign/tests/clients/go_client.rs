@@ -5,15 +5,12 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use crate::harness::Cluster;
-use crate::tools::{Following, finish, skip, texts};
+use crate::tools::{Following, finish, texts};
 
-/// The program, built once; nothing where there is no Go.
-fn program() -> Option<&'static Path> {
-    static BUILT: OnceLock<Option<PathBuf>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| {
-        if !Command::new("go").arg("version").output().is_ok_and(|output| output.status.success()) {
-            return None;
-        }
+/// The program, built once.
+fn program() -> &'static Path {
+    static BUILT: OnceLock<PathBuf> = OnceLock::new();
+    BUILT.get_or_init(|| {
         let binary = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-client");
         let output = Command::new("go")
             .args(["build", "-mod=readonly", "-o"])
@@ -23,12 +20,8 @@ fn program() -> Option<&'static Path> {
             .output()
             .expect("run go build");
         assert!(output.status.success(), "go build failed:\n{}", texts(&output).1);
-        Some(binary)
-    });
-    if built.is_none() {
-        skip("go", "no Go toolchain");
-    }
-    built.as_deref()
+        binary
+    })
 }
 
 fn command(program: &Path, cluster: &Cluster, checks: &[&str]) -> Command {
@@ -40,7 +33,7 @@ fn command(program: &Path, cluster: &Cluster, checks: &[&str]) -> Command {
 
 /// Runs checks that must all pass.
 fn passes(cluster: &Cluster, checks: &[&str]) {
-    let Some(program) = program() else { return };
+    let program = program();
     let output = finish(command(program, cluster, checks), "");
     let (stdout, stderr) = texts(&output);
     let expected = checks.iter().map(|check| format!("ok {check}\n")).collect::<String>();
@@ -48,41 +41,49 @@ fn passes(cluster: &Cluster, checks: &[&str]) {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_reads_and_writes() {
     passes(Cluster::shared(), &["kv", "txn", "errors"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_watches() {
     passes(Cluster::shared(), &["watch"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_keeps_leases_alive() {
     passes(Cluster::shared(), &["lease"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_sessions_and_mutexes_work_over_plain_keys_and_leases() {
     passes(Cluster::shared(), &["session", "mutex"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_elections_and_software_transactions_work() {
     passes(Cluster::shared(), &["election", "stm"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_namespaces_and_leased_caches_work() {
     passes(Cluster::shared(), &["namespace", "leasing"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_administers() {
     passes(Cluster::shared(), &["admin"]);
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_logs_in() {
     // A cluster of its own, for it asks everybody who they are.
     if program().is_some() {
@@ -91,6 +92,7 @@ fn go_logs_in() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_compacts() {
     // A cluster of its own: a compaction would pull history from under the other tests.
     if program().is_some() {
@@ -99,8 +101,9 @@ fn go_compacts() {
 }
 
 #[test]
+#[ignore = "needs Go"]
 fn go_survives_the_death_of_the_leader() {
-    let Some(program) = program() else { return };
+    let program = program();
     let mut cluster = Cluster::start();
     let mut command = command(program, &cluster, &["failover"]);
     command.stdin(Stdio::piped()).stderr(Stdio::inherit());

@@ -10,8 +10,8 @@
 //! The server is the `quorate` binary that `QUORATE_BIN` names (by default the newer of
 //! `target/debug/quorate` and `target/release/quorate`), or a real etcd with
 //! `QUORATE_CONTRACT_SERVER=etcd` and `QUORATE_ETCD_BIN`, which is how these tests are tested. A
-//! client that is not installed is skipped with a printed line, unless `QUORATE_FOREIGN_REQUIRE`
-//! names it.
+//! test that needs another program is ignored unless it is asked for (`--include-ignored`). Then it
+//! fails if the program is missing.
 
 mod consul;
 mod crate_auth;

@@ -1,5 +1,5 @@
 //! The npm package `etcd3`, as a program of checks (node/client.mjs). Its versions are pinned by the
-//! lockfile beside it; where they cannot be had, and where there is no Node, it is skipped.
+//! lockfile beside it.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -7,29 +7,18 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use crate::harness::Cluster;
-use crate::tools::{finish, finish_within, skip, texts};
+use crate::tools::{finish, finish_within, texts};
 
 /// How long npm may take for the packages.
 const FETCH_LIMIT: Duration = Duration::from_secs(300);
 
-/// A copy of the program with its packages and the other programs beside it. `None` if there is none, which is printed.
-pub fn program() -> Option<&'static Path> {
-    static READY: OnceLock<Result<PathBuf, String>> = OnceLock::new();
-    match READY.get_or_init(install) {
-        Ok(program) => Some(program),
-        Err(why) => {
-            skip("node", why);
-            None
-        }
-    }
+/// A copy of the program with its packages and the other programs beside it.
+pub fn program() -> &'static Path {
+    static READY: OnceLock<PathBuf> = OnceLock::new();
+    READY.get_or_init(install)
 }
 
-fn install() -> Result<PathBuf, String> {
-    for tool in ["node", "npm"] {
-        if !Command::new(tool).arg("--version").output().is_ok_and(|told| told.status.success()) {
-            return Err(format!("no {tool} on the PATH"));
-        }
-    }
+fn install() -> PathBuf {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("node");
     let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("node-client");
     std::fs::create_dir_all(&place).expect("a directory for the packages");
@@ -41,17 +30,13 @@ fn install() -> Result<PathBuf, String> {
     let mut npm = Command::new("npm");
     npm.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&place);
     npm.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let Some(output) = finish_within(FETCH_LIMIT, npm, "") else {
-        return Err(format!("npm has not got the packages after {FETCH_LIMIT:?}"));
-    };
-    if !output.status.success() {
-        return Err(format!("npm cannot get the packages: {}", texts(&output).1));
-    }
-    Ok(place.join("client.mjs"))
+    let output = finish_within(FETCH_LIMIT, npm, "").expect("npm gets the packages in time");
+    assert!(output.status.success(), "npm cannot get the packages: {}", texts(&output).1);
+    place.join("client.mjs")
 }
 
 fn passes(cluster: &Cluster, checks: &[&str]) {
-    let Some(program) = program() else { return };
+    let program = program();
     let mut node = Command::new("node");
     node.arg(program).arg(cluster.endpoints().join(",")).args(checks);
     node.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -62,16 +47,19 @@ fn passes(cluster: &Cluster, checks: &[&str]) {
 }
 
 #[test]
+#[ignore = "needs Node"]
 fn node_reads_writes_and_watches() {
     passes(Cluster::shared(), &["kv", "lease", "watch"]);
 }
 
 #[test]
+#[ignore = "needs Node"]
 fn node_locks_and_elects() {
     passes(Cluster::shared(), &["lock", "election"]);
 }
 
 #[test]
+#[ignore = "needs Node"]
 fn node_logs_in() {
     if program().is_some() {
         passes(&Cluster::with_tokens(), &["auth"]);

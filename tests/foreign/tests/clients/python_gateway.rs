@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::harness::Cluster;
-use crate::tools::{finish, skip, texts};
+use crate::tools::{finish, texts};
 
 /// What the program checks, in its order.
 const CHECKS: [&str; 7] = ["kv", "txn", "lease", "watch", "errors", "health", "members"];
@@ -22,25 +22,14 @@ fn passes(cluster: &Cluster, arguments: &[&str], checks: &[&str]) {
     assert!(output.status.success() && stdout == expected, "{stdout}{stderr}");
 }
 
-fn is_there() -> bool {
-    let python = Command::new("python3").arg("--version").output();
-    let found = python.is_ok_and(|output| output.status.success());
-    if !found {
-        skip("python3", "no python3 on the PATH");
-    }
-    found
-}
-
 #[test]
+#[ignore = "needs Python"]
 fn python_speaks_json() {
-    if is_there() {
-        passes(Cluster::shared(), &[], &CHECKS);
-    }
+    passes(Cluster::shared(), &[], &CHECKS);
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn python_logs_in() {
-    if is_there() {
-        passes(&Cluster::with_tokens(), &["--auth"], &["auth"]);
-    }
+    passes(&Cluster::with_tokens(), &["--auth"], &["auth"]);
 }

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use crate::harness::Cluster;
-use crate::tools::{finish, finish_within, skip, texts};
+use crate::tools::{finish, finish_within, texts};
 
 /// How long pip or Maven may take for the packages.
 const FETCH_LIMIT: Duration = Duration::from_secs(300);
@@ -26,10 +26,6 @@ const NOT_STRONG: [&str; 4] = [
     "test_large_responses",
 ];
 
-fn has(tool: &str) -> bool {
-    Command::new(tool).arg("--version").output().is_ok_and(|output| output.status.success())
-}
-
 /// Runs a program to its end. Returns whether it succeeded, and its outputs.
 pub fn run(mut command: Command) -> (bool, String, String) {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -40,9 +36,6 @@ pub fn run(mut command: Command) -> (bool, String, String) {
 
 /// Fetches the source archive of redis-py and what runs its tests, in the versions of the two lists.
 fn redis_py() -> Result<PathBuf, String> {
-    if !has("python3") {
-        return Err("no python3 on the PATH".to_owned());
-    }
     let lists = Path::new(env!("CARGO_MANIFEST_DIR")).join("redis");
     let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("redis-py");
     std::fs::create_dir_all(&place).expect("a directory for the packages");
@@ -71,11 +64,9 @@ fn redis_py() -> Result<PathBuf, String> {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn redis_py_passes_its_own_tests() {
-    let place = match redis_py() {
-        Ok(place) => place,
-        Err(why) => return skip("python3", &why),
-    };
+    let place = redis_py().expect("pip gets the packages");
     let common = names(include_str!("../../redis/claimed.txt"), "tests/test_commands.py::");
     let mut strong = names(include_str!("../../redis/claimed-strong.txt"), "tests/");
     let is_claimed = |name: &&String| !NOT_STRONG.iter().any(|end| name.ends_with(end));
@@ -119,10 +110,8 @@ fn pytest(place: &Path, databases: &[(u32, &str)], names: &[String]) {
 }
 
 #[test]
+#[ignore = "needs redis-cli and redis-benchmark"]
 fn tools_of_redis_work() {
-    if !has("redis-cli") || !has("redis-benchmark") {
-        return skip("redis-tools", "no redis-cli or redis-benchmark on the PATH");
-    }
     let cluster = Cluster::with_redis(&BOTH);
     let addresses = cluster.redis_endpoints();
     let port = |member: usize| addresses[member].rsplit(':').next().expect("a port").to_owned();
@@ -153,10 +142,8 @@ fn tools_of_redis_work() {
 }
 
 #[test]
+#[ignore = "needs a JDK and Maven"]
 fn jedis_works() {
-    if !has("javac") || !has("mvn") {
-        return skip("java", "no javac or mvn on the PATH");
-    }
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("java");
     let jars = Path::new(env!("CARGO_TARGET_TMPDIR")).join("jedis-classpath");
     let mut maven = Command::new("mvn");
@@ -167,10 +154,8 @@ fn jedis_works() {
     ]);
     maven.arg(format!("-Dmdep.outputFile={}", jars.display())).current_dir(&sources);
     maven.stdout(Stdio::piped()).stderr(Stdio::piped());
-    match finish_within(FETCH_LIMIT, maven, "") {
-        Some(output) if output.status.success() => {}
-        output => return skip("java", &format!("Maven cannot get Jedis: {output:?}")),
-    }
+    let output = finish_within(FETCH_LIMIT, maven, "").expect("Maven gets Jedis in time");
+    assert!(output.status.success(), "Maven cannot get Jedis: {output:?}");
     let cluster = Cluster::with_redis(&BOTH);
     let mut java = Command::new("java");
     java.arg("-cp").arg(std::fs::read_to_string(jars).expect("Maven has written the class path"));
@@ -180,8 +165,9 @@ fn jedis_works() {
 }
 
 #[test]
+#[ignore = "needs Node"]
 fn npm_clients_work() {
-    let Some(etcd3) = crate::node_etcd3::program() else { return };
+    let etcd3 = crate::node_etcd3::program();
     let cluster = Cluster::with_redis(&BOTH);
     let mut node = Command::new("node");
     node.arg(etcd3.with_file_name("redis.mjs")).arg(&cluster.redis_endpoints()[0]);

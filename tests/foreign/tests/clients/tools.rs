@@ -1,9 +1,7 @@
-//! Finds the programs that drive the server, and says so when one is missing.
+//! Runs the programs that drive the server.
 //!
-//! `etcdctl` is looked for on the `PATH` (Debian's package etcd-client, 3.4) and where
-//! `build-etcd.sh` put the newest one: in `QUORATE_ETCD_DIR`, by default `target/etcd` of this
-//! workspace. `QUORATE_FOREIGN_REQUIRE=etcdctl,go` turns a missing tool from a printed line into a
-//! failure, so that a CI that lost one does not stay green.
+//! The tests of `etcdctl` use the one on the `PATH` (Debian's package etcd-client, 3.4). They use a second one if
+//! `QUORATE_ETCD_DIR` names the directory in which `build-etcd.sh` has put it.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -17,13 +15,6 @@ use crate::harness::Cluster;
 /// The longest that one run of a tool may take.
 const RUN_LIMIT: Duration = Duration::from_secs(120);
 
-/// Says that `tool` is missing; fails if it is required.
-pub fn skip(tool: &str, why: &str) {
-    let required = std::env::var("QUORATE_FOREIGN_REQUIRE").unwrap_or_default();
-    assert!(!required.split(',').any(|name| name == tool), "{tool} is required: {why}");
-    println!("skipped: {why}");
-}
-
 /// One etcdctl, pointed at all members of a cluster.
 pub struct Etcdctl {
     program: PathBuf,
@@ -32,27 +23,15 @@ pub struct Etcdctl {
     endpoints: String,
 }
 
-/// Every etcdctl of this machine; the test runs once with each.
+/// Every etcdctl to test; the test runs once with each.
 pub fn etcdctls(cluster: &Cluster) -> Vec<Etcdctl> {
-    let built = std::env::var_os("QUORATE_ETCD_DIR").map(PathBuf::from);
-    let built = built.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("target/etcd"));
-    let candidates = [PathBuf::from("etcdctl"), built.join("etcdctl")];
-    let mut found = vec![];
-    for program in candidates {
-        // Both generations print their version for `version`; 3.3 and older did not speak v3 by
-        // default.
-        let version = Command::new(&program).arg("version").output();
-        if version.is_ok_and(|output| output.status.success()) {
-            let label = format!("etcdctl{}", found.len());
-            found.push(Etcdctl { program, label, endpoints: cluster.endpoints().join(",") });
-        } else {
-            println!("skipped: no {}", program.display());
-        }
-    }
-    if found.is_empty() {
-        skip("etcdctl", "no etcdctl on the PATH and none built");
-    }
-    found
+    let built = std::env::var_os("QUORATE_ETCD_DIR").map(|it| Path::new(&it).join("etcdctl"));
+    let etcdctl = |(number, program)| Etcdctl {
+        program,
+        label: format!("etcdctl{number}"),
+        endpoints: cluster.endpoints().join(","),
+    };
+    [PathBuf::from("etcdctl")].into_iter().chain(built).enumerate().map(etcdctl).collect()
 }
 
 impl Etcdctl {
@@ -195,7 +174,8 @@ pub fn finish(command: Command, input: &str) -> Output {
 
 /// The same; nothing if it has not ended by then. It is killed.
 pub fn finish_within(limit: Duration, mut command: Command, input: &str) -> Option<Output> {
-    let mut child = command.stdin(Stdio::piped()).spawn().expect("start the program");
+    let child = command.stdin(Stdio::piped()).spawn();
+    let mut child = child.unwrap_or_else(|error| panic!("{:?}: {error}", command.get_program()));
     // A program that ends without reading its input is no error here.
     let _ = child.stdin.take().expect("a pipe").write_all(input.as_bytes());
     let id = child.id();

@@ -344,12 +344,10 @@ fn data_is_never_overwritten_and_a_sum_may_be_skipped() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
 fn etcdctl_saves_our_backups() {
     let version = Command::new("etcdctl").env("ETCDCTL_API", "3").arg("version").output();
-    let Ok(version) = version else {
-        println!("skipped: there is no etcdctl on this machine");
-        return;
-    };
+    let version = version.expect("etcdctl is installed");
     let version = String::from_utf8_lossy(&version.stdout).replace('\n', ", ");
     println!("with {version}");
     let directory = TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");

@@ -564,13 +564,11 @@ fn a_cluster_with_access_control_is_started_and_watched_without_a_login() {
 
 /// A container's process 1 is a parent as any other, and the parent of every orphan.
 #[test]
+#[ignore = "needs the right to make a namespace of process ids"]
 fn a_cluster_runs_under_process_1_of_a_container() {
     let inside = ["--pid", "--fork", "--mount-proc"];
     let permitted = std::process::Command::new("unshare").args(inside).arg("true").output();
-    if !permitted.is_ok_and(|done| done.status.success()) {
-        println!("skipped: this process may not make a namespace of process ids");
-        return;
-    }
+    assert!(permitted.expect("run unshare").status.success(), "namespaces are not allowed");
     let temporary = tempfile::tempdir().unwrap();
     let output = temporary.path().join("printed");
     let file = File::create(&output).unwrap();

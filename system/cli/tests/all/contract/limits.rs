@@ -152,7 +152,6 @@ async fn c34_an_answer_may_be_larger_than_any_request() {
 #[tokio::test]
 async fn a_key_longer_than_the_engine_can_hold_is_refused() {
     if Kind::current() == Kind::Etcd {
-        println!("skipped: etcd has no such limit");
         return;
     }
     const LIMIT: usize = 32_000;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use crate::faults::story::{Story, copy, newest_segment};
+use crate::faults::story::{Story, copy, newest_segment, written_bytes};
 use crate::support::*;
 
 /// A member goes by its directory, as in etcd. So it goes on in the cluster that the directory belongs to, says what is odd,
@@ -77,7 +77,7 @@ async fn disk_with_a_truncated_log_is_refused() {
     let segment = newest_segment(&story.directory());
     let written = written_bytes(&segment);
     fs::File::options().write(true).open(&segment).unwrap().set_len(written / 2).unwrap();
-    story.refuses_saying(&["corruption in ", ".seg", "the others go on without this member"]).await;
+    story.refuses_saying(&["corruption in ", ".seg", "quorate member replace"]).await;
 }
 
 #[tokio::test]
@@ -175,11 +175,4 @@ async fn disk_in_use_is_refused() {
     assert!(words.lines().any(|line| line.contains(&sentence)), "{words}");
     // The first one has noticed nothing.
     story.has_everything(story.victim).await;
-}
-
-/// How far a segment is written: behind that it has only the zeros that it was prepared with.
-fn written_bytes(segment: &std::path::Path) -> u64 {
-    let bytes = fs::read(segment).unwrap();
-    let last = bytes.iter().rposition(|byte| *byte != 0).expect("a segment has an opening");
-    last as u64 + 1
 }

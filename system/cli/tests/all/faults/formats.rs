@@ -27,7 +27,7 @@ const IDENTITY: [&str; 4] = [
     "http://format.invalid:2380",
 ];
 
-fn flags(data: &Path) -> Vec<String> {
+pub fn flags(data: &Path) -> Vec<String> {
     let data = data.display().to_string();
     IDENTITY.into_iter().map(str::to_owned).chain(["--data-dir".to_owned(), data]).collect()
 }
@@ -37,17 +37,17 @@ async fn serve(data: &Path) -> Cluster {
     Cluster::single(&flags.iter().map(String::as_str).collect::<Vec<_>>()).await
 }
 
-fn fixtures() -> PathBuf {
+pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
-fn scratch() -> tempfile::TempDir {
+pub fn scratch() -> tempfile::TempDir {
     let mut builder = tempfile::Builder::new();
     builder.prefix("format-").tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory")
 }
 
 /// Runs tar, which must succeed.
-fn tar(args: &[&str]) {
+pub fn tar(args: &[&str]) {
     let status = Command::new("tar").args(args).status().expect("run tar");
     assert!(status.success(), "tar {args:?}: {status}");
 }

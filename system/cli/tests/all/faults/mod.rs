@@ -8,7 +8,7 @@
 //! one member finds its data directory copied, damaged, emptied, in use, or its disk full: it must say
 //! so in one clear sentence, and the other two go on with everything.
 //! In [`corruption`] its state is changed below its checksums, and the comparison of members must find it.
-//! [`formats`] opens what earlier releases wrote.
+//! [`formats`] and [`every_kind`] open what earlier releases wrote.
 //!
 //! ```text
 //! cargo test -p quorate --test all faults::
@@ -19,14 +19,15 @@
 //! |---|---|---|
 //! | `QUORATE_FAULTS_SECONDS` | how long the storm goes on | 60 |
 //! | `QUORATE_FAULTS_SEED` | chooses the order of faults; real processes still differ | the clock |
-//! | `QUORATE_OLD_BIN` | the program of a build with a lower level, to upgrade from | not tested |
+//! | `QUORATE_OLD_BIN` | the program of a release, for the ignored test of the upgrade; `.ci/release` builds it | none |
 
 mod corruption;
 mod disks;
+mod every_kind;
 mod formats;
 mod moving;
 mod quota;
-mod rolling;
+pub mod rolling;
 mod space;
 mod storm;
-mod story;
+pub mod story;

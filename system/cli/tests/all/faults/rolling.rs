@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::etcd::etcdserverpb::{PutRequest, RangeRequest};
-use quorate_client::native::KeyspaceCreateRequest;
 use quorate_client::{Client as Retrying, Options};
 use rustix::process::Signal;
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::services::shell::Shell;
 use crate::support::http::look;
 use crate::support::*;
 
@@ -97,7 +97,7 @@ async fn work(
 }
 
 /// SIGTERM, and waits for the end, which must be the one that was asked for.
-async fn stop_gently(cluster: &mut Cluster, member: usize) {
+pub async fn stop_gently(cluster: &mut Cluster, member: usize) {
     cluster.signal(member, Signal::TERM);
     let begun = Instant::now();
     let status = loop {
@@ -163,63 +163,76 @@ async fn until_level(cluster: &Cluster, member: usize, level: u64) {
     }
 }
 
-/// Asks one member to create a keyspace, which builds below level 4 do not know.
-async fn create_keyspace(
-    cluster: &Cluster,
-    member: usize,
-) -> Result<Retrying, quorate_client::Error> {
-    let endpoints = vec![cluster.endpoint(member).to_owned()];
-    let client = Retrying::new(Options { endpoints, ..Options::default() })?;
-    let request = KeyspaceCreateRequest { name: "orders".to_owned(), ..Default::default() };
-    client.keyspace_create(request).await?;
-    client.keyspace("orders")
+/// Every member has the same values in a keyspace of each kind, and takes writes to it.
+fn all_kinds_serve(cluster: &Cluster, round: usize) {
+    let mut shell = Shell::of(cluster);
+    for member in 0..cluster.size() {
+        shell.endpoints = vec![cluster.endpoint(member).to_owned()];
+        let before = round * cluster.size() + member;
+        for name in ["orders", "accounts", "carts", "carts --serial", "feed --session session"] {
+            let key = if name.contains("serial") { "serial" } else { "plain" };
+            let found = shell.run(&format!("get {key} --print-value-only --keyspace {name}")).ok();
+            assert_eq!(found.trim().parse().unwrap_or(0), before, "{name} at n{}", member + 1);
+            shell.run(&format!("put {key} {} --keyspace {name}", before + 1)).ok();
+        }
+        shell.run("counter add visits --keyspace carts").ok();
+        shell.run(&format!("stream append events Seen --expect {before}")).ok();
+    }
+    // The next round is a new session.
+    shell.run("keyspace sync feed").ok();
+    let visits = shell.run("counter get visits --keyspace carts").ok();
+    assert_eq!(visits.trim(), ((round + 1) * cluster.size()).to_string());
 }
 
-/// Needs `QUORATE_OLD_BIN`, the program of a build with a level below 4. Without it there is nothing to test.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs QUORATE_OLD_BIN, the program of a release"]
 async fn a_rolling_upgrade_fails_no_request_and_one_member_may_go_back() {
-    let Some(old) = std::env::var_os("QUORATE_OLD_BIN").map(PathBuf::from) else {
-        println!("QUORATE_OLD_BIN is not set: nothing to upgrade from");
-        return;
-    };
-    let new = Kind::Quorate.program();
-    let newest = cluster_level(&Cluster::three(&[]).await, 0).await.expect("this build has one");
-    let mut cluster = Cluster::three_of(&old).await;
-    // The first builds did not tell their level.
-    let oldest = cluster_level(&cluster, 0).await.unwrap_or(1);
-    assert!(oldest < 4, "the old program has level {oldest}");
-    let clients = Clients::start(&cluster);
+    let old = PathBuf::from(std::env::var_os("QUORATE_OLD_BIN").expect("QUORATE_OLD_BIN is set"));
+    let (new, newest) = (Kind::Quorate.program(), u64::from(quorate_host::LEVEL));
+    let timeouts = ["--heartbeat-interval=100", "--election-timeout=2000"];
+    let mut cluster = Cluster::start_with(&old, 3, &timeouts).await;
+    let oldest = cluster_level(&cluster, 0).await.expect("a release tells its level");
+    // The first release has no keyspaces, and the second one has all kinds.
+    let (has_keyspaces, mut shell) = (oldest >= 10, Shell::of(&cluster));
+    shell.endpoints.truncate(1);
+    let kinds = ["orders", "accounts --shards 2", "carts --kind eventual", "feed --kind causal"];
+    let create = || kinds.map(|kind| shell.run(&format!("keyspace create {kind}")).ok());
+    if has_keyspaces {
+        create();
+    }
+    let (clients, mut rounds) = (Clients::start(&cluster), 0..);
     clients.go_on().await;
-    for member in 0..cluster.size() {
+    // Member 1 goes back, which works while nothing is written that the release cannot read.
+    let steps = [(0, &new), (1, &new), (1, &old), (1, &new), (2, &new)];
+    for (member, program) in steps {
+        if has_keyspaces {
+            all_kinds_serve(&cluster, rounds.next().unwrap());
+        } else if member > 0 {
+            let refused = shell.run("keyspace create orders").err;
+            assert!(refused.contains("not capable"), "{refused}");
+        }
         stop_gently(&mut cluster, member).await;
-        cluster.set_program(member, &new);
+        cluster.set_program(member, program);
         cluster.restart(member).await;
         clients.go_on().await;
-        if member + 1 < cluster.size() {
-            until_level(&cluster, member, oldest).await;
-            let refused =
-                create_keyspace(&cluster, member).await.expect_err("an older member remains");
-            assert_eq!(refused.to_string(), "etcdserver: not capable");
-        }
+        until_level(&cluster, 0, if member == 2 { newest } else { oldest }).await;
     }
     for member in 0..cluster.size() {
         until_level(&cluster, member, newest).await;
     }
-    // Back, as long as nothing was written that the old build cannot read, and forward again.
-    stop_gently(&mut cluster, 1).await;
-    cluster.set_program(1, &old);
-    cluster.restart(1).await;
-    clients.go_on().await;
-    until_level(&cluster, 0, oldest).await;
-    stop_gently(&mut cluster, 1).await;
-    cluster.set_program(1, &new);
-    cluster.restart(1).await;
-    clients.go_on().await;
-    until_level(&cluster, 0, newest).await;
-    // A keyspace can be created now. After that, the old build could not read the log any more.
-    let orders = create_keyspace(&cluster, 0).await.expect("all members can read it");
-    orders.kv().put("1", "one").await.expect("it serves");
+    if !has_keyspaces {
+        // The release could read everything so far, so a member may still go back.
+        for (program, level) in [(&old, oldest), (&new, newest)] {
+            stop_gently(&mut cluster, 1).await;
+            cluster.set_program(1, program);
+            cluster.restart(1).await;
+            clients.go_on().await;
+            until_level(&cluster, 0, level).await;
+        }
+        create();
+    }
+    all_kinds_serve(&cluster, rounds.next().unwrap());
     let (done, failures) = clients.finish().await;
-    println!("{done} operations over two upgrades and a way back");
+    println!("{done} operations during the upgrade from level {oldest}");
     assert!(failures.is_empty(), "of {done} operations {} failed: {failures:#?}", failures.len());
 }

@@ -2,8 +2,8 @@
 //!
 //! The member runs in a mount namespace of its own, where its data directory is a small file system
 //! in memory. A *keeper* holds the namespace: a shell that waits for the end of a pipe, so that
-//! everything is gone with the test, however it ends. Where namespaces are not allowed, the stories
-//! are skipped with a printed line.
+//! everything is gone with the test, however it ends. Not every machine allows namespaces, so the
+//! stories are ignored unless they are asked for.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -11,6 +11,8 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::faults::story::{NO_SPACE, Story, disarm};
+use crate::redis::client::{LISTEN, Redis};
+use crate::services::shell::Shell;
 use crate::support::*;
 
 /// The size of the member's file system in MiB: more than its log and the space that a member keeps
@@ -31,8 +33,8 @@ const PREPARE: &str = "mkdir -p \"$1.small\" && mount -t tmpfs -o size=\"$2\"m t
     && echo ready && read -r _";
 
 impl Keeper {
-    /// Makes the namespace; nothing where that is not allowed.
-    fn start(directory: &Path, mebibytes: usize, sparse: &str) -> Option<Keeper> {
+    /// Makes the namespace.
+    fn start(directory: &Path, mebibytes: usize, sparse: &str) -> Keeper {
         let mut shell = Command::new("unshare")
             .args(["--user", "--map-root-user", "--mount", "sh", "-c", PREPARE, "keeper"])
             .arg(directory)
@@ -40,12 +42,13 @@ impl Keeper {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .ok()?;
+            .expect("run unshare");
         let mut line = String::new();
         let stdout = shell.stdout.take().expect("a pipe");
         BufReader::new(stdout).read_line(&mut line).expect("read from the keeper");
         let keeper = Keeper { shell, directory: directory.to_owned() };
-        (line == "ready\n").then_some(keeper)
+        assert_eq!(line, "ready\n", "this user may not make a mount namespace");
+        keeper
     }
 
     /// The command that runs another one inside.
@@ -86,22 +89,20 @@ impl Drop for Keeper {
     }
 }
 
-/// A member with data on a file system of its own, well and serving; nothing where that is not
-/// allowed. `sparse` says how its log is copied there: `never` keeps the room prepared for it.
-async fn on_small_disk(sparse: &str) -> Option<(Story, Keeper)> {
-    let mut story = Story::begin().await;
-    let Some(keeper) = Keeper::start(&story.directory(), MEBIBYTES, sparse) else {
-        println!("skipped: mount namespaces are not allowed here");
-        return None;
-    };
+/// A member with data on a file system of its own, well and serving. `sparse` says how its log is
+/// copied there: `never` keeps the room prepared for it.
+async fn on_small_disk(sparse: &str, flags: &[&str]) -> (Story, Keeper) {
+    let mut story = Story::begin_with(flags).await;
+    let keeper = Keeper::start(&story.directory(), MEBIBYTES, sparse);
     story.cluster.run_inside(story.victim, &keeper.enter());
     story.recovers().await;
-    Some((story, keeper))
+    (story, keeper)
 }
 
 #[tokio::test]
+#[ignore = "needs the right to make a mount namespace"]
 async fn space_that_becomes_short_raises_the_alarm() {
-    let Some((mut story, keeper)) = on_small_disk("always").await else { return };
+    let (mut story, keeper) = on_small_disk("always", &[]).await;
     keeper.fill(50 << 10);
     let client = story.cluster.client_of(story.others().next().unwrap()).await;
     eventually("the alarm is on", LIMIT, async || {
@@ -127,10 +128,41 @@ async fn space_that_becomes_short_raises_the_alarm() {
     story.others_serve().await;
 }
 
+#[tokio::test]
+#[ignore = "needs the right to make a mount namespace"]
+async fn no_kind_of_keyspace_takes_data_for_a_full_disk_at_any_member() {
+    let (story, keeper) = on_small_disk("always", &[LISTEN, "--redis-db=0=carts"]).await;
+    let mut shell = Shell::of(&story.cluster);
+    let kinds = ["orders", "accounts --shards 2", "carts --kind eventual", "feed --kind causal"];
+    for kind in kinds {
+        shell.run(&format!("keyspace create {kind}")).ok();
+    }
+    let keys = ["orders a", "accounts a", "carts a", "carts --serial b", "feed a"];
+    let put = |shell: &Shell, key: &str| shell.run(&format!("put --keyspace {key} v"));
+    keys.iter().for_each(|key| drop(put(&shell, key).ok()));
+    keeper.fill(50 << 10);
+    for member in story.others().chain([story.victim]) {
+        shell.endpoints = vec![story.cluster.endpoint(member).to_owned()];
+        for key in keys {
+            let is_refused = async || put(&shell, key).err.contains("database space exceeded");
+            eventually(key, LIMIT, is_refused).await;
+        }
+        let reply = Redis::connect(&story.cluster, member).ask("INCR visits");
+        assert!(reply.contains("is nearly full"), "{reply}");
+    }
+    // Deletes are the way out.
+    keys.iter().for_each(|key| drop(shell.run(&format!("del --keyspace {key}")).ok()));
+    keeper.free();
+    for key in keys {
+        shell.run("alarm disarm").ok();
+        eventually(key, LIMIT, async || put(&shell, key).code == Some(0)).await;
+    }
+}
+
 /// The disk becomes full at once, while the cluster works: the member stops and says so, the others
 /// go on, and with space it comes back and has everything.
 async fn full_at_once(sparse: &str, left: usize, padding: usize) {
-    let Some((mut story, keeper)) = on_small_disk(sparse).await else { return };
+    let (mut story, keeper) = on_small_disk(sparse, &[]).await;
     // A member whose disk fills up gives back what it only had prepared: that goes too.
     for turn in 0..400 {
         if turn % 10 == 0 {
@@ -148,12 +180,14 @@ async fn full_at_once(sparse: &str, left: usize, padding: usize) {
 }
 
 #[tokio::test]
+#[ignore = "needs the right to make a mount namespace"]
 async fn space_for_the_log_is_gone() {
     // The copy of the log is sparse: its next block is not there yet.
     full_at_once("always", 0, 2000).await;
 }
 
 #[tokio::test]
+#[ignore = "needs the right to make a mount namespace"]
 async fn space_for_the_state_is_gone() {
     // The log has all the room that it needs; what is missing is space for the first table.
     full_at_once("never", 256, 100_000).await;

@@ -183,3 +183,10 @@ pub fn copy(from: &Path, to: &Path) {
         }
     }
 }
+
+/// How far a segment is written: behind that it has only the zeros that it was prepared with.
+pub fn written_bytes(segment: &Path) -> u64 {
+    let bytes = std::fs::read(segment).unwrap();
+    let last = bytes.iter().rposition(|byte| *byte != 0).expect("a segment has an opening");
+    last as u64 + 1
+}

@@ -119,9 +119,8 @@ async fn quorate_shows_no_anomaly_with_or_without_shards() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn postgresql_at_repeatable_read_shows_write_skew() {
-    let Some(mut server) = postgres::Postgres::start().await else {
-        return eprintln!("skipped: needs PostgreSQL in {}", postgres::VERSIONS);
-    };
+    let mut server = postgres::Postgres::start().await;
     assert_eq!(anomalies(&mut server).await, ["G2", "G2-item"]);
 }

@@ -16,7 +16,7 @@ use crate::support::eventually;
 use crate::support::process::Process;
 
 /// Debian has a directory for each version here.
-pub const VERSIONS: &str = "/usr/lib/postgresql";
+const VERSIONS: &str = "/usr/lib/postgresql";
 const LIMIT: Duration = Duration::from_secs(60);
 /// PostgreSQL refuses to run as root. The test then runs it as the user `nobody`.
 const NOBODY: u32 = 65_534;
@@ -31,11 +31,11 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// `None` if PostgreSQL is not installed.
-    pub async fn start() -> Option<Postgres> {
-        let versions = std::fs::read_dir(VERSIONS).ok()?.flatten();
+    pub async fn start() -> Postgres {
+        let versions = std::fs::read_dir(VERSIONS).expect("PostgreSQL is installed").flatten();
         let programs =
-            versions.map(|it| it.path().join("bin")).find(|it| it.join("initdb").exists())?;
+            versions.map(|it| it.path().join("bin")).find(|it| it.join("initdb").exists());
+        let programs = programs.expect("the server of PostgreSQL is installed");
         let directory = tempfile::tempdir().expect("a directory");
         let (root, mut user) = (directory.path(), Vec::new());
         if rustix::process::geteuid().is_root() {
@@ -61,7 +61,7 @@ impl Postgres {
         let server = start("postgres", &["-F", "-h", "", &format!("-k{}", root.display())]);
         eventually("PostgreSQL listens", LIMIT, async || log().contains("ready to accept")).await;
         let control = Psql::connect(&programs, root, "control");
-        Some(Postgres { programs, control, transactions: BTreeMap::new(), server, directory })
+        Postgres { programs, control, transactions: BTreeMap::new(), server, directory }
     }
 }
 

@@ -126,9 +126,8 @@ fn script(seed: u64, forms: &str) -> Vec<Vec<&str>> {
 
 async fn compare(kind: KeyspaceKind, database: &str, forms: &[&str]) {
     let version = Command::new("redis-server").arg("--version").output();
-    if !version.is_ok_and(|output| text(&output.stdout).contains("v=7.0.")) {
-        return eprintln!("skipped: needs redis-server 7.0");
-    }
+    let version = text(&version.expect("redis-server is installed").stdout);
+    assert!(version.contains("v=7.0."), "the answers are those of Redis 7.0, not of {version}");
     let directory = tempfile::tempdir().expect("a directory");
     let (directory, socket) = (directory.path(), directory.path().join("socket"));
     let (dir, path) = (directory.to_string_lossy(), socket.to_string_lossy());
@@ -164,6 +163,7 @@ async fn compare(kind: KeyspaceKind, database: &str, forms: &[&str]) {
 
 /// The databases take turns: three busy clusters at once would slow down the other tests.
 #[tokio::test]
+#[ignore = "needs redis-server 7.0"]
 async fn plain_serial_and_strong_keys_answer_as_redis_does() {
     compare(KeyspaceKind::Eventual, "app", &[COMMON]).await;
     compare(KeyspaceKind::Eventual, "app:serial", &[COMMON, SERIAL]).await;

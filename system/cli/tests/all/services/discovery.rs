@@ -214,6 +214,7 @@ async fn only_changes_are_written_and_only_their_waiters_are_woken() {
 }
 
 #[tokio::test]
+#[ignore = "needs dig"]
 async fn a_killed_service_stays_out_of_dns_while_members_die_return_and_leave() {
     let (mut cluster, dns) = with_dns(3, &[]).await;
     let (first, owner) = (api(&cluster, 0), api(&cluster, 2));
@@ -276,6 +277,7 @@ async fn a_killed_service_stays_out_of_dns_while_members_die_return_and_leave() 
 }
 
 #[tokio::test]
+#[ignore = "needs dig"]
 async fn dns_and_watches_follow_the_rights_on_the_prefix() {
     let (cluster, dns) = with_dns(1, &[FLAGS[0], "--dns-user=reader"]).await;
     api(&cluster, 0).service_register(instance("web", "10.0.0.1")).await.unwrap();

@@ -61,6 +61,7 @@ fn has(printed: &str, parts: &[&str]) {
 }
 
 #[tokio::test]
+#[ignore = "needs dig"]
 async fn a_service_is_registered_found_by_dig_and_killed() {
     let (cluster, dns) = with_dns(1, &[]).await;
     let (web, port) = (Mock::start("127.0.0.1").await, dns[0]);
@@ -120,6 +121,7 @@ async fn a_service_is_registered_found_by_dig_and_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs dig"]
 async fn large_answers_are_cut_and_protected_answers_say_so() {
     let (cluster, dns) = with_dns(1, &["--service-protection=10m"]).await;
     let (api, client, port) = (api(&cluster, 0), cluster.client().await, dns[0]);

@@ -94,16 +94,12 @@ impl Cluster {
         Cluster::start(3, flags).await
     }
 
-    /// Three members that another program runs, until [`Cluster::set_program`].
-    pub async fn three_of(program: &Path) -> Cluster {
-        Cluster::start_with(program, 3, &[]).await
-    }
-
     async fn start(size: usize, flags: &[&str]) -> Cluster {
         Cluster::start_with(&Kind::current().program(), size, flags).await
     }
 
-    async fn start_with(program: &Path, size: usize, flags: &[&str]) -> Cluster {
+    /// Members that another program runs, until [`Cluster::set_program`].
+    pub async fn start_with(program: &Path, size: usize, flags: &[&str]) -> Cluster {
         for _ in 0..PORT_TRIES {
             let own = flags.iter().map(|&flag| flag.to_owned()).collect::<Vec<_>>();
             let ports = free_ports(2 * size);
