@@ -4,8 +4,7 @@ use crate::Error;
 use quorate_base::mutant;
 use quorate_store::shard::{Found, Lock, Part, ShardSet, Vote};
 use quorate_store::{
-    Answer, Compare, KeyRange, Range, RangeAnswer, ShardMap, SortOrder, SortTarget, StoreError,
-    Txn, TxnOp,
+    Answer, Compare, KeyRange, Range, RangeAnswer, ShardMap, StoreError, Txn, TxnOp,
 };
 
 const NO_REVISION: &str = "a sharded keyspace has no revision for all its keys: leave the revision out, or read one shard as KEYSPACE{TAG} or KEYSPACE#NUMBER";
@@ -61,18 +60,6 @@ fn is_unordered(read: &Range) -> bool {
 /// True if an operation of a transaction can access a key that an earlier one has written. Only a single shard can run such a transaction.
 pub(crate) fn reads_own_writes(txn: &Txn) -> bool {
     check_branches(txn, true, &mut Vec::new()).is_err()
-}
-
-/// What the shards read for a range. They keep the values if the pairs are sorted by them.
-fn of_shards(read: &Range) -> Range {
-    let keys_only = read.keys_only && read.target != SortTarget::Value;
-    let by_key = Range { keys_only, target: SortTarget::Key, ..read.clone() };
-    // With the order NONE and without filters, etcd sorts only the first keys: one more than the limit.
-    let is_limited_first = read.order == SortOrder::None && !by_key.compares_revisions();
-    match is_limited_first && read.limit > 0 && read.target != SortTarget::Key {
-        true => Range { limit: read.limit.saturating_add(1), ..by_key },
-        false => Range { target: read.target, ..by_key },
-    }
 }
 
 /// Where the results for one compare, read or write are: the number of the part, and the number in that part's list.
@@ -146,7 +133,7 @@ impl Planner<'_> {
         };
         let (mut reads, mut writes) = (Slots::new(), Slots::new());
         if is_read {
-            reads = self.add(&read.range, &of_shards(&read), |part| &mut part.reads);
+            reads = self.add(&read.range, &read.for_part(), |part| &mut part.reads);
         }
         if is_write {
             writes = self.add(&read.range, operation, |part| &mut part.writes);
@@ -200,7 +187,7 @@ impl Node<'_> {
                 chosen[*part][*at] = true;
             }
             let found = reads.iter().map(|(part, at)| votes[*part].reads[*at].clone());
-            answers.push(answer_of(operation, read.merge([of_shards(read).merge(found)])));
+            answers.push(answer_of(operation, read.join_parts(found)));
         }
         Ok(Answer::Txn { succeeded, answers })
     }

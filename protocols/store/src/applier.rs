@@ -23,7 +23,7 @@ use crate::txn::{self, Path};
 use crate::view::{Inner, View};
 use crate::{
     Action, Alarm, Answer, Auth, Caller, Command, Event, Fence, Keyspaces, LargeRevision,
-    MemberAction, MemberChange, Members, StoreError, TokenChange, Txn, TxnOp,
+    MemberAction, MemberChange, Members, OpId, StoreError, TokenChange, Txn, TxnOp,
 };
 use bytes::Bytes;
 use quorate_base::mutant;
@@ -196,18 +196,26 @@ impl<E: Engine> Applier<E> {
         term: u64,
         command: Option<&Command>,
     ) -> Result<Option<Outcome>, EngineError> {
+        let Some(Command { id, caller, action }) = command else {
+            self.advance_to(index, term);
+            return Ok(None);
+        };
+        self.apply_with(index, term, *id, |applier| applier.perform_action(term, caller, action))
+    }
+
+    /// Applies the next entry by `perform`, unless its operation was applied before.
+    pub(crate) fn apply_with(
+        &mut self,
+        index: u64,
+        term: u64,
+        id: OpId,
+        perform: impl FnOnce(&mut Self) -> Result<(Answer, i64), ReadError>,
+    ) -> Result<Option<Outcome>, EngineError> {
         self.advance_to(index, term);
-        let Some(command) = command else { return Ok(None) };
-        if !self.sessions.admit(command.id, index) {
+        if !self.sessions.admit(id, index) {
             return Ok(None);
         }
-        let Command { caller, action, .. } = command;
-        let performed = if let Action::Once(once) = action {
-            self.perform_once(term, caller, once)
-        } else {
-            self.perform(term, caller, action).map(|answer| (answer, self.meta.revision))
-        };
-        let (result, revision) = match performed {
+        let (result, revision) = match perform(self) {
             Ok((answer, revision)) => (Ok(answer), revision),
             Err(ReadError::Store(error)) => (Err(error), self.meta.revision),
             Err(ReadError::Engine(error)) => return Err(error),
@@ -348,6 +356,7 @@ impl<E: Engine> Applier<E> {
             counts: self.counter.index(),
             revision,
             compacted: self.meta.compacted,
+            hides_records: false,
         }
     }
 
@@ -356,13 +365,12 @@ impl<E: Engine> Applier<E> {
         self.auth.authorize_in(caller, 0, action, lease_keys)
     }
 
-    pub(crate) fn perform(
+    pub(crate) fn perform_despite_alarms(
         &mut self,
         term: u64,
         caller: &Caller,
         action: &Action,
     ) -> Result<Answer, ReadError> {
-        self.check_alarms(action)?;
         self.authorize(caller, action)?;
         self.check_shard(action)?;
         self.check_guards(&caller.fences, action)?;

@@ -22,6 +22,7 @@ use crate::history;
 use crate::history_segment::{NoSegmentCache, SegmentCache};
 use crate::key_changes::{KeyChange, KeyChanges};
 use crate::layout::{self, Change, HEADER, HISTORY, Header, Kind, Stamp};
+use crate::records::is_record;
 use crate::ring::{Entry, Ring};
 use crate::view::View;
 use crate::{Event, KeyRange, KeyValue};
@@ -95,6 +96,8 @@ pub struct Cursor<T> {
     /// False until the first poll, which compares the start with the compacted revision even if the
     /// buffer still has the start.
     started: bool,
+    /// Changes of the records of services are left out.
+    hides_records: bool,
 }
 
 /// The progress within a revision that takes several polls.
@@ -120,7 +123,18 @@ impl<T: Clone> Cursor<T> {
         assert!(start >= 0, "a watch cannot start at {start}");
         let lowered = mutant!(WATCH_307_FUTURE_START_LOWERED) && start > current;
         let next = if start == 0 || lowered { current + 1 } else { start };
-        Cursor { watch, next, partial: PartialRevision::default(), started: false }
+        Cursor {
+            watch,
+            next,
+            partial: PartialRevision::default(),
+            started: false,
+            hides_records: false,
+        }
+    }
+
+    /// Leaves out the records of services, if [`View::for_user`] leaves them out of the watched range.
+    pub fn for_user<V: EngineRead>(self, view: &View<V>) -> Cursor<T> {
+        Cursor { hides_records: view.for_user(&self.watch.range).hides_records(), ..self }
     }
 
     /// The options of the watcher.
@@ -201,7 +215,7 @@ impl<T: Clone> Cursor<T> {
 
     fn wants(&self, key: &[u8], delete: bool) -> bool {
         let filtered = if delete { self.watch.no_delete } else { self.watch.no_put };
-        !filtered && self.watch.range.contains(key)
+        !filtered && self.watch.range.contains(key) && !(self.hides_records && is_record(key))
     }
 
     fn read_ring(&mut self, ring: &Ring<T>, last: i64, budget: usize) -> Vec<Delivery<T>> {

@@ -34,13 +34,15 @@ pub struct Draft<'a> {
     ranges: BTreeSet<KeyRange>,
     /// Values with their leases; `None` deletes the key.
     written: BTreeMap<Bytes, Option<(Bytes, i64)>>,
+    /// The draft has a put that no deletion needs.
+    adds_data: bool,
 }
 
 impl<'a> Draft<'a> {
     /// Begins a transaction on a view.
     pub fn new<V: EngineRead>(view: &'a View<V>) -> Draft<'a> {
         let (read, ranges, written) = Default::default();
-        Draft { source: view, revision: view.revision(), read, ranges, written }
+        Draft { source: view, revision: view.revision(), read, ranges, written, adds_data: false }
     }
 
     /// The revision of the view.
@@ -88,7 +90,18 @@ impl<'a> Draft<'a> {
 
     /// Sets a key, and attaches it to `lease` unless that is 0.
     pub fn put(&mut self, key: impl Into<Bytes>, value: impl Into<Bytes>, lease: i64) {
+        self.adds_data = true;
+        self.put_for_deletion(key, value, lease);
+    }
+
+    /// Sets a key as a part of a deletion: a tombstone, or a record that has referred to the deleted one.
+    pub fn put_for_deletion(&mut self, key: impl Into<Bytes>, value: impl Into<Bytes>, lease: i64) {
         self.written.insert(key.into(), Some((value.into(), lease)));
+    }
+
+    /// True if the draft deletes a key, and puts only what deletions need. No quota and no NOSPACE alarm may refuse its commit.
+    pub fn is_deletion(&self) -> bool {
+        !self.adds_data && self.written.values().any(Option::is_none)
     }
 
     /// Deletes a key.

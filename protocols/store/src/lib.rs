@@ -26,6 +26,8 @@
 //! - [`View`] answers reads; [`Ring`], [`Cursor`] and [`WatchIndex`] serve watchers.
 //! - [`Lessor`] tracks when leases expire; only the leader has one. [`AutoCompactor`] picks the
 //!   revisions of automatic compactions.
+//! - [`proposal`] has the commands that [`Action`] cannot express.
+//! - [`records`] keeps the records of services out of operations on a user's keys.
 //! - [`shard`] has the locks and the steps of transactions, for a state that is one shard of a keyspace.
 //! - [`Installer`] fills an empty engine from the snapshot chunks of another member.
 //!
@@ -89,8 +91,11 @@ mod member;
 pub mod mutants;
 mod once;
 mod page;
+pub mod proposal;
 mod range;
+mod range_parts;
 mod reader;
+pub mod records;
 mod retention;
 mod ring;
 mod session;

@@ -5,7 +5,7 @@
 //! caller that needs their number asks for a count.
 
 use crate::engine::EngineRead;
-use crate::history::{self, AsOf, Version};
+use crate::history::Version;
 use crate::reader::{self, ReadError, Reader};
 use crate::view::View;
 use crate::{EngineError, KeyRange, KeyValue};
@@ -56,12 +56,7 @@ impl<R: EngineRead> Reader<'_, R> {
         if range.is_empty() {
             return Ok(Page::default());
         }
-        let (from, to) = reader::bounds(range);
-        if self.is_old(revision) {
-            fill(AsOf::new(self.engine, from, to, revision), limit, max_bytes)
-        } else {
-            fill(history::newest(self.engine, from, to), limit, max_bytes)
-        }
+        fill(self.versions(range, revision, false), limit, max_bytes)
     }
 }
 

@@ -54,6 +54,8 @@ pub(crate) struct Reader<'a, R: EngineRead> {
     /// The newest revision that is visible in the engine.
     pub revision: i64,
     pub compacted: i64,
+    /// Reads of several keys leave out the records of services.
+    pub hides_records: bool,
 }
 
 /// The first user key of a range, and its exclusive end if there is one.
@@ -201,19 +203,8 @@ impl<'a, R: EngineRead> Reader<'a, R> {
             SortOrder::None | SortOrder::Ascend | SortOrder::Descend => 0,
         };
         let enough = if enough > 0 { (enough as usize).saturating_add(1) } else { usize::MAX };
-        let (from, to) = bounds(&ask.range);
         let backwards = by_key && ask.order == SortOrder::Descend;
-        let old = self.is_old(ask.revision);
-        let as_of = || AsOf::new(self.engine, from, to, ask.revision);
-        let newest = || history::newest(self.engine, from, to);
-        let versions: Box<dyn Iterator<Item = Result<Version, EngineError>>> =
-            match (old, backwards) {
-                // `AsOf` only runs forwards: collect the versions to reverse them.
-                (true, true) => Box::new(as_of().collect::<Vec<_>>().into_iter().rev()),
-                (true, false) => Box::new(as_of()),
-                (false, true) => Box::new(newest().rev()),
-                (false, false) => newest(),
-            };
+        let versions = self.versions(&ask.range, ask.revision, backwards);
         // Values are only kept when they are returned or sorted by.
         let without_values = ask.keys_only && ask.target != SortTarget::Value;
         let (mut kvs, mut seen, mut bytes, mut read) = (Vec::new(), 0, 0, 0u64);
@@ -245,6 +236,33 @@ impl<'a, R: EngineRead> Reader<'a, R> {
         Ok(UpTo::Whole(RangeAnswer { kvs, more: false, count }))
     }
 
+    /// The versions of a range that is neither a single key nor empty, in the order of the keys or backwards.
+    pub fn versions(
+        &self,
+        range: &KeyRange,
+        revision: i64,
+        backwards: bool,
+    ) -> Box<dyn Iterator<Item = Result<Version, EngineError>> + 'a> {
+        if self.hides_records {
+            let (all, mut parts) = (self.with_records(), self.parts(range).into_owned());
+            if backwards {
+                parts.reverse();
+            }
+            let of_part = move |part: KeyRange| all.versions(&part, revision, backwards);
+            return Box::new(parts.into_iter().flat_map(of_part));
+        }
+        let (from, to) = bounds(range);
+        let as_of = || AsOf::new(self.engine, from, to, revision);
+        let newest = || history::newest(self.engine, from, to);
+        match (self.is_old(revision), backwards) {
+            // `AsOf` only runs forwards: collect the versions to reverse them.
+            (true, true) => Box::new(as_of().collect::<Vec<_>>().into_iter().rev()),
+            (true, false) => Box::new(as_of()),
+            (false, true) => Box::new(newest().rev()),
+            (false, false) => newest(),
+        }
+    }
+
     /// The number of keys in a range at a revision.
     pub fn count(&self, range: &KeyRange, revision: i64) -> Result<i64, EngineError> {
         if range.is_single() {
@@ -252,6 +270,10 @@ impl<'a, R: EngineRead> Reader<'a, R> {
         }
         if range.is_empty() {
             return Ok(0);
+        }
+        if self.hides_records {
+            let all = self.with_records();
+            return self.parts(range).iter().map(|part| all.count(part, revision)).sum();
         }
         let (from, to) = bounds(range);
         if !self.is_old(revision) {
@@ -300,14 +322,8 @@ impl<'a, R: EngineRead> Reader<'a, R> {
         if !ask.is_plain() || ask.keys_only || self.is_old(ask.revision) {
             return Ok(None);
         }
-        let (from, to) = bounds(&ask.range);
-        let all = self.counts.measure(self.engine, from, to)?;
-        let limit = u64::try_from(ask.limit).ok().filter(|limit| (1..all.keys).contains(limit));
-        let pairs = match limit {
-            None => all,
-            Some(limit) => self.counts.measure_first(self.engine, from, to, limit)?,
-        };
-        Ok(Some(RangeSize { pairs, count: all.keys }))
+        let limit = u64::try_from(ask.limit).ok().filter(|limit| *limit > 0);
+        Ok(Some(self.measure_parts(&ask.range, limit.unwrap_or(u64::MAX))?))
     }
 
     /// Every change of the revisions `first..=last`, in order.
@@ -369,23 +385,8 @@ impl Compare {
 }
 
 impl Range {
-    /// The answer to this range, from the answers of several shards. They must have values if the pairs are sorted by them.
-    pub fn merge(&self, answers: impl IntoIterator<Item = RangeAnswer>) -> RangeAnswer {
-        let mut all = RangeAnswer::default();
-        for RangeAnswer { kvs, more, count } in answers {
-            all.kvs.extend(kvs);
-            (all.more, all.count) = (all.more || more, all.count + count);
-        }
-        all.kvs.sort_by(|a, b| a.key.cmp(&b.key));
-        if self.target == SortTarget::Key && self.order == SortOrder::Descend {
-            all.kvs.reverse();
-        }
-        self.arrange(&mut all);
-        all
-    }
-
     /// Sorts the pairs, applies the limit, and removes the values that were not asked for.
-    fn arrange(&self, answer: &mut RangeAnswer) {
+    pub(crate) fn arrange(&self, answer: &mut RangeAnswer) {
         sort(&mut answer.kvs, self);
         if self.limit > 0 && answer.kvs.len() as i64 > self.limit {
             answer.kvs.truncate(self.limit as usize);

@@ -23,11 +23,12 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct View<V> {
     inner: Arc<Inner<V>>,
+    hides_records: bool,
 }
 
 impl<V> Clone for View<V> {
     fn clone(&self) -> View<V> {
-        View { inner: self.inner.clone() }
+        View { inner: self.inner.clone(), hides_records: self.hides_records }
     }
 }
 
@@ -67,7 +68,16 @@ pub struct KvHash {
 
 impl<V: EngineRead> View<V> {
     pub(crate) fn new(inner: Inner<V>) -> View<V> {
-        View { inner: Arc::new(inner) }
+        View { inner: Arc::new(inner), hides_records: false }
+    }
+
+    pub(crate) fn hiding_records(&self, hides_records: bool) -> View<V> {
+        View { inner: self.inner.clone(), hides_records }
+    }
+
+    /// True if reads of several keys leave out the records of services: see [`View::for_user`].
+    pub fn hides_records(&self) -> bool {
+        self.hides_records
     }
 
     /// The map, the locks and the decisions, if this state is a shard.
@@ -100,7 +110,8 @@ impl<V: EngineRead> View<V> {
 
     pub(crate) fn reader(&self) -> Reader<'_, V> {
         let Inner { engine, meta, counts, .. } = &*self.inner;
-        Reader { engine, counts, revision: meta.revision, compacted: meta.compacted }
+        let Meta { revision, compacted, .. } = *meta;
+        Reader { engine, counts, revision, compacted, hides_records: self.hides_records }
     }
 
     /// The newest revision; 1 in an empty store.
@@ -132,11 +143,19 @@ impl<V: EngineRead> View<V> {
     /// An upper bound for the keys in a range and their encoded size, without reading the range. It
     /// is a few hundred keys too high at most.
     pub fn at_most(&self, range: &KeyRange) -> Sum {
-        let (from, to) = reader::bounds(range);
         match range.is_single() {
-            true => self.inner.counts.at_most(from, Some(&[from, &[0]].concat())),
-            false => self.inner.counts.at_most(from, to),
+            true => self.inner.counts.at_most(&range.key, Some(&[&range.key[..], &[0]].concat())),
+            false => self.sum_parts(range, CountIndex::at_most),
         }
+    }
+
+    fn sum_parts(
+        &self,
+        range: &KeyRange,
+        sum: impl Fn(&CountIndex, &[u8], Option<&[u8]>) -> Sum,
+    ) -> Sum {
+        let parts = self.reader().parts(range);
+        parts.iter().map(reader::bounds).map(|(from, to)| sum(&self.inner.counts, from, to)).sum()
     }
 
     /// The keys that a revision changed, in order. A key that changed twice is listed twice.
@@ -151,10 +170,7 @@ impl<V: EngineRead> View<V> {
     pub fn at_least(&self, range: &KeyRange) -> Sum {
         match range.is_single() {
             true => Sum::default(),
-            false => {
-                let (from, to) = reader::bounds(range);
-                self.inner.counts.at_least(from, to)
-            }
+            false => self.sum_parts(range, CountIndex::at_least),
         }
     }
 

@@ -3,6 +3,7 @@
 use crate::clock::Clock;
 use crate::{Failure, Host, View};
 use quorate_snapshot::cut::{Holds, KnownCut, Pins};
+use quorate_store::proposal::Effect;
 use quorate_store::{Action, CUT_LEVEL, Caller, CutReader, KeyspaceChange};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -172,7 +173,7 @@ impl Host {
         reader: Option<CutReader>,
     ) -> Result<(), Failure> {
         let action = Action::Keyspace(KeyspaceChange::Cut { number, reader });
-        let outcome = self.replicate(Caller::member(), action, usize::MAX).await?;
+        let outcome = self.replicate(Caller::member(), Effect::Action(action), usize::MAX).await?;
         outcome.result.map(drop).map_err(|error| Failure::State(error.to_string()))
     }
 }

@@ -5,7 +5,8 @@ use crate::{EventBuffer, Failure, Host, Status, View, peers};
 use quorate_base::NodeId;
 use quorate_node::{Ask, GroupId, MAX_VOTERS, Request};
 use quorate_raft as raft;
-use quorate_store::{Action, Caller, Command, DEFAULT_KEYSPACE, Outcome};
+use quorate_store::proposal::{Effect, Proposal};
+use quorate_store::{Action, Caller, DEFAULT_KEYSPACE, Outcome};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{oneshot, watch};
@@ -170,21 +171,32 @@ impl Host {
         action: Action,
         max_bytes: usize,
     ) -> Result<Outcome, Failure> {
+        self.propose_effect(caller, Effect::Action(action), max_bytes).await
+    }
+
+    /// Does what [`Host::propose`] does, for every kind of entry.
+    pub async fn propose_effect(
+        &self,
+        caller: Caller,
+        effect: Effect,
+        max_bytes: usize,
+    ) -> Result<Outcome, Failure> {
         if let Some(cut) = self.unrecorded_cut() {
             // This happens once for each cut. The box keeps the future of all other writes small.
             Box::pin(self.record_cut(cut, None)).await?;
         }
-        self.replicate(caller, action, max_bytes).await
+        self.replicate(caller, effect, max_bytes).await
     }
 
     /// Does the same without regard to cuts.
     pub(crate) async fn replicate(
         &self,
         caller: Caller,
-        action: Action,
+        effect: Effect,
         max_bytes: usize,
     ) -> Result<Outcome, Failure> {
-        let needed = peers::needed(&caller, &action);
+        let by_action = effect.action().map_or(0, |action| peers::needed(&caller, action));
+        let needed = effect.level().max(by_action);
         // Most commands need level 1, and computing the cluster's level costs more.
         let level = if needed > 1 { self.level() } else { needed };
         if needed > level {
@@ -193,7 +205,7 @@ impl Host {
         let (id, answered) = self.group.pending.begin()?;
         // If the client goes away, the command is no longer retried.
         let mut forget = Forget { group: &self.group, seq: id.seq, armed: true };
-        let payload = quorate_wire::command::encode(&Command { id, caller, action });
+        let payload = quorate_wire::command::encode_proposal(&Proposal::new(id, caller, effect));
         // The log has a limit of its own, whatever was configured.
         let max_bytes = max_bytes.min(quorate_storage::log::MAX_PAYLOAD_BYTES);
         if payload.len() > max_bytes {

@@ -210,7 +210,7 @@ fn apply_all(applier: &mut Applier<LsmEngine>, restored: Restored) -> Result<(),
             applier.configure(entry.index, entry.term, &membership.encode()).map_err(say)?;
         } else {
             let command = decode(&entry).map_err(say)?;
-            applier.apply(entry.index, entry.term, command.as_ref()).map_err(say)?;
+            applier.apply_proposal(entry.index, entry.term, command.as_ref()).map_err(say)?;
         }
         if done % BATCH == BATCH - 1 {
             applier.publish().map_err(say)?;

@@ -14,6 +14,7 @@ use crate::binary::{
 };
 use crate::command_kv::{get_delete, get_put, get_txn, put_delete, put_put, put_txn};
 use bytes::{BufMut, Bytes, BytesMut};
+use quorate_store::proposal::{Effect, Proposal};
 use quorate_store::shard::{Codec, Step};
 use quorate_store::{
     Action, AlarmKind, Caller, Command, Downgrade, Fence, GuardChange, IdsChange, Once, OpId, User,
@@ -24,30 +25,61 @@ pub const PLAIN: u8 = 0x10;
 /// The format of a command with its caller.
 pub const CALLED: u8 = 0x11;
 
+/// The byte before the action of an [`Effect::Reclaim`]. No action begins with it.
+const RECLAIM: u8 = 32;
+
 /// Encodes a command as the payload of a log entry.
 pub fn encode(command: &Command) -> Bytes {
-    let has_caller = command.caller != Caller::default();
-    let mut out = BytesMut::with_capacity(64 + size_hint(&command.action));
-    out.put_u8(if has_caller { CALLED } else { PLAIN });
-    put_u64(&mut out, command.id.origin);
-    put_u64(&mut out, command.id.seq);
-    put_u64(&mut out, command.id.floor);
-    if has_caller {
-        put_caller(&mut out, &command.caller);
+    encode_parts(command.id, &command.caller, &[], &command.action)
+}
+
+/// Encodes any entry. An [`Effect::Action`] has the bytes of its [`Command`].
+pub fn encode_proposal(Proposal { id, caller, effect, .. }: &Proposal) -> Bytes {
+    match effect {
+        Effect::Action(action) => encode_parts(*id, caller, &[], action),
+        Effect::Reclaim(action) => encode_parts(*id, caller, &[RECLAIM], action),
+        other => unreachable!("{other:?} has no format"),
     }
-    put_action(&mut out, &command.action);
+}
+
+fn encode_parts(id: OpId, caller: &Caller, effect: &[u8], action: &Action) -> Bytes {
+    let has_caller = *caller != Caller::default();
+    let mut out = BytesMut::with_capacity(64 + size_hint(action));
+    out.put_u8(if has_caller { CALLED } else { PLAIN });
+    put_u64(&mut out, id.origin);
+    put_u64(&mut out, id.seq);
+    put_u64(&mut out, id.floor);
+    if has_caller {
+        put_caller(&mut out, caller);
+    }
+    out.put_slice(effect);
+    put_action(&mut out, action);
     out.freeze()
 }
 
-/// Decodes the payload of a log entry.
+/// Decodes the payload of a log entry that is a [`Command`]. [`decode_proposal`] reads every entry.
 pub fn decode(payload: &Bytes) -> Read<Command> {
+    let Proposal { id, caller, effect: Effect::Action(action), .. } = decode_proposal(payload)?
+    else {
+        return Err(Malformed { what: "action" });
+    };
+    Ok(Command { id, caller, action })
+}
+
+/// Decodes the payload of a log entry.
+pub fn decode_proposal(payload: &Bytes) -> Read<Proposal> {
     let mut input = payload.clone();
     let has_caller = payload.first() == Some(&CALLED);
     let id = get_id(&mut input)?;
     let caller = if has_caller { get_caller(&mut input)? } else { Caller::default() };
-    let action = get_action(&mut input)?;
+    let effect = if input.first() == Some(&RECLAIM) {
+        get_u8(&mut input, "effect")?;
+        Effect::Reclaim(get_action(&mut input)?)
+    } else {
+        Effect::Action(get_action(&mut input)?)
+    };
     finish(&input, "command: bytes after its end")?;
-    Ok(Command { id, caller, action })
+    Ok(Proposal::new(id, caller, effect))
 }
 
 /// Reads only the operation id of a payload.

@@ -155,6 +155,17 @@ fn the_proposal_of_a_history_id_has_a_fixed_format() {
 }
 
 #[test]
+fn a_reclaim_has_a_fixed_format_and_is_no_command() {
+    let command = Command::new(OpId { origin: 1, seq: 2, floor: 2 }, Action::HistoryId(7));
+    assert_eq!(encode_proposal(&command.clone().into()), encode(&command));
+    let reclaim = Proposal::new(command.id, command.caller, Effect::Reclaim(command.action));
+    let payload = encode_proposal(&reclaim);
+    assert_eq!(&payload[..], [0x10, 1, 2, 2, 32, 30, 7]);
+    assert_eq!(decode_proposal(&payload), Ok(reclaim));
+    assert!(decode(&payload).is_err());
+}
+
+#[test]
 fn every_command_round_trips() {
     let mut dice = Dice::new(42);
     for _ in 0..2_000 {

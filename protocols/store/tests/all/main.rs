@@ -15,6 +15,7 @@ mod member;
 mod model;
 mod once;
 mod range;
+mod records;
 mod session;
 mod snapshot;
 mod txn;

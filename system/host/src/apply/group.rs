@@ -15,9 +15,10 @@ use crate::stats::Stats;
 use quorate_node::{GroupId, LeaseChange, Request, seats};
 use quorate_raft::{self as raft, Entry, Membership};
 use quorate_storage::engine::LsmEngine;
+use quorate_store::proposal::Proposal;
 use quorate_store::{
-    Action, Applier, Command, CutReader, Engine, EngineError, Fingerprints, KeyspaceChange,
-    MemberChange, Members, Outcome,
+    Action, Applier, CutReader, Engine, EngineError, Fingerprints, KeyspaceChange, MemberChange,
+    Members, Outcome,
 };
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -197,22 +198,22 @@ impl GroupApplier {
             return self.applier.configure(entry.index, entry.term, &membership.encode());
         }
         let command = decode(entry)?;
-        let outcome = self.applier.apply(entry.index, entry.term, command.as_ref())?;
+        let outcome = self.applier.apply_proposal(entry.index, entry.term, command.as_ref())?;
         let (Some(command), Some(outcome)) = (command, outcome) else { return Ok(()) };
         let is_ours = command.id.origin == self.group.pending.origin();
-        if let Ok(answer) = &outcome.result {
+        if let (Ok(answer), Some(action)) = (&outcome.result, command.effect.action()) {
             self.services.stats.answered(answer);
-            if let Action::AuditCheckpoint { member, records, hash } = &command.action {
+            if let Action::AuditCheckpoint { member, records, hash } = action {
                 let (member, records, hash) = (*member, *records, hash.clone());
                 let checkpoint =
                     crate::AuditCheckpoint { member, records, hash, index: entry.index };
                 self.services.checkpoints.push(checkpoint);
             }
-            if let Action::Keyspace(KeyspaceChange::Cut { number, reader }) = command.action {
+            if let Action::Keyspace(KeyspaceChange::Cut { number, reader }) = *action {
                 self.pin(number, reader)?;
             }
-            LeaseChange::note(&command.action, entry.term, leases);
-            if is_ours && is_promotion(&command.action) {
+            LeaseChange::note(action, entry.term, leases);
+            if is_ours && is_promotion(action) {
                 self.services.stats.promoted_learners.count();
             }
         }
@@ -397,11 +398,11 @@ fn at_most_on_disk(view: &View) -> u64 {
 ///
 /// # Errors
 /// When a newer release wrote a command that this one does not know.
-pub fn decode(entry: &Entry) -> Result<Option<Command>, EngineError> {
+pub fn decode(entry: &Entry) -> Result<Option<Proposal>, EngineError> {
     if entry.payload.is_empty() {
         return Ok(None);
     }
-    let command = quorate_wire::command::decode(&entry.payload);
+    let command = quorate_wire::command::decode_proposal(&entry.payload);
     // Every member of this release fails in the same way.
     let why = |error| EngineError(format!("log entry {} cannot be read: {error}", entry.index));
     command.map(Some).map_err(why)
