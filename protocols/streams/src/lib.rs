@@ -14,6 +14,7 @@
 //! compares a single key, the head. Every change of the log writes the head, so the transaction commits only if all decisions were made
 //! on the newest log. The view may therefore be stale, and several members may compete: the loser decides again.
 //! Retention ([`Log::retain`], [`Log::sweep`]) compares and writes the head in the same way.
+//! [`Log::recover`] computes a head that was damaged.
 //!
 //! An index has one key for the stream, the type and each tag of an event. Reads and conditions intersect these keys without decoding
 //! events. Snapshots and consumer groups ([`group`]) do not change the log. They are functions over a [`quorate_store::Draft`].
@@ -54,6 +55,7 @@ mod log;
 #[doc(hidden)]
 pub mod mutants;
 mod read;
+mod recovery;
 mod retention;
 mod snapshot;
 

@@ -11,7 +11,7 @@ use quorate_store::{
 use std::collections::BTreeMap;
 
 /// No log reaches this position. A stored number above it is damaged, so sums of positions cannot overflow.
-const MAX_POSITION: u64 = 1 << 62;
+pub(crate) const MAX_POSITION: u64 = 1 << 62;
 /// Most streams of one page of [`Log::streams`].
 const MAX_LISTED: usize = 1_000;
 
@@ -30,6 +30,18 @@ pub(crate) struct Head {
     /// The highest position that any retention has removed.
     #[prost(uint64, tag = "4")]
     pub highest_removed: u64,
+    /// The events up to this position were deleted by hand, so the records of their streams do not tell.
+    #[prost(uint64, tag = "5")]
+    pub lost: u64,
+}
+
+impl Head {
+    pub fn read(pair: &KeyValue) -> Result<Head, Error> {
+        let head: Head = keys::decode(pair)?;
+        let removed = head.removed.max(head.highest_removed).max(head.lost);
+        let fits = head.position <= MAX_POSITION && removed <= head.position;
+        if fits { Ok(head) } else { Err(keys::damaged(&pair.key)) }
+    }
 }
 
 /// The state of a stream. It stays when all events are removed, so that no version is used twice.
@@ -67,21 +79,20 @@ pub struct Log<'a, V> {
     pub(crate) view: &'a View<V>,
     pub(crate) head: Head,
     /// The revision that last wrote the head; 0 if there is no head.
-    head_revision: i64,
+    pub(crate) head_revision: i64,
+    /// The stored head differs from `head`.
+    pub(crate) is_recovered: bool,
 }
 
 /// The writes of a transaction by their keys; `None` deletes the key.
 pub(crate) type Writes = BTreeMap<Bytes, Option<Bytes>>;
 
 impl<'a, V: EngineRead> Log<'a, V> {
-    /// Reads the head of the log.
+    /// Reads the head of the log. Fails if the head is damaged: see [`Log::recover`].
     pub fn open(view: &'a View<V>) -> Result<Log<'a, V>, Error> {
-        let mut log = Log { view, head: Head::default(), head_revision: 0 };
+        let mut log = Log { view, head: Head::default(), head_revision: 0, is_recovered: false };
         if let Some(pair) = log.pair(keys::head())? {
-            (log.head, log.head_revision) = (keys::decode(&pair)?, pair.mod_revision);
-            if log.head.position > MAX_POSITION || log.head.removed > log.head.position {
-                return Err(keys::damaged(&pair.key));
-            }
+            (log.head, log.head_revision) = (Head::read(&pair)?, pair.mod_revision);
         } else if !log.page(&keys::names(keys::EVENT, "", None), 1)?.kvs.is_empty() {
             // Somebody has deleted the head. An append would overwrite the first event.
             return Err(keys::damaged(&keys::head()));
@@ -148,7 +159,7 @@ impl<'a, V: EngineRead> Log<'a, V> {
         self.pair(key)?.as_ref().map(keys::decode).transpose()
     }
 
-    fn pair(&self, key: Bytes) -> Result<Option<KeyValue>, Error> {
+    pub(crate) fn pair(&self, key: Bytes) -> Result<Option<KeyValue>, Error> {
         Ok(self.page(&KeyRange::single(key), 1)?.kvs.pop())
     }
 
@@ -161,9 +172,9 @@ impl<'a, V: EngineRead> Log<'a, V> {
     }
 
     /// The transaction that makes these writes and sets the head, if the log is still that of this view. It has no operations if there
-    /// are no writes.
+    /// are no writes and the stored head is right.
     pub(crate) fn commit(&self, head: Head, mut writes: Writes) -> Txn {
-        if !writes.is_empty() {
+        if !writes.is_empty() || self.is_recovered {
             writes.insert(keys::head(), Some(keys::encode(&head)));
         }
         let unchanged = Compare {

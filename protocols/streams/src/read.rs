@@ -1,7 +1,7 @@
 //! Reads pages of events. A subscription is a sequence of such reads, each after the position where the last one ended.
 
 use crate::index::{Found, Search, between};
-use crate::{Error, Log, MAX_EVENTS, Record, Selection, keys};
+use crate::{Error, Log, MAX_EVENTS, QueryItem, Record, Selection, keys};
 use prost::Message;
 use quorate_base::mutant;
 use quorate_store::EngineRead;
@@ -50,7 +50,7 @@ impl<V: EngineRead> Log<'_, V> {
     pub fn read(&self, read: &Read) -> Result<Page, Error> {
         read.selection.check()?;
         let (after, until) = self.bounds(read)?;
-        let removed = if read.skip_removed { 0 } else { self.removed(&read.selection)? };
+        let removed = if read.skip_removed { 0 } else { self.removed(&read.selection, after)? };
         let misses = after < removed.min(until) && !mutant!(STREAMS_868_REMOVAL_IS_SILENT);
         if misses && (!read.backwards || until <= removed) {
             return Err(Error::Removed { position: removed });
@@ -68,6 +68,12 @@ impl<V: EngineRead> Log<'_, V> {
                 }
                 Found::Position(position) => {
                     let record = self.record(position)?;
+                    if record.is_none() && !read.skip_removed && self.is_lost(read, position) {
+                        return match records.is_empty() {
+                            true => Err(Error::Removed { position }),
+                            false => Ok(Page { records, more: true, next: passed }),
+                        };
+                    }
                     bytes += record.as_ref().map_or(0, Message::encoded_len);
                     records.extend(record);
                 }
@@ -86,13 +92,25 @@ impl<V: EngineRead> Log<'_, V> {
         }
     }
 
+    /// True if no retention can have removed the event that a search has found. Retention removes an event together with its index.
+    fn is_lost(&self, Read { selection, .. }: &Read, position: u64) -> bool {
+        let has_names = |item: &QueryItem| !item.kinds.is_empty() || !item.tags.is_empty();
+        let is_queried = !selection.query.is_empty() && selection.query.iter().all(has_names);
+        is_queried || !selection.streams.is_empty() || position > self.head.highest_removed
+    }
+
     /// The highest position up to which a reader of this selection is told about removed events.
-    fn removed(&self, selection: &Selection) -> Result<u64, Error> {
+    fn removed(&self, selection: &Selection, after: u64) -> Result<u64, Error> {
         if selection.streams.is_empty() {
             return Ok(self.head.removed);
         }
-        let mut streams = selection.streams.iter();
-        streams.try_fold(0, |most, name| Ok(self.stream(name)?.removed_position.max(most)))
+        // Any stream may have had lost events. A reader from the beginning must still be able to read a new stream.
+        let lost = self.head.lost;
+        selection.streams.iter().try_fold(0, |most, name| {
+            let stream = self.stream(name)?;
+            let misses_lost = after > 0 || (1..=lost).contains(&stream.position);
+            Ok(stream.removed_position.max(most).max(if misses_lost { lost } else { 0 }))
+        })
     }
 
     /// The bounds of a read as positions: the lower one exclusive, the upper one inclusive.

@@ -157,7 +157,7 @@ impl<'a, V: EngineRead> Removal<'a, V> {
             let key = keys::numbered(keys::EVENT, self.head.removed + 1);
             (self.head.removed, KeyRange { key, end: keys::numbered(keys::EVENT, head + 1) })
         } else {
-            let after = self.stream(stream)?.removed_position;
+            let after = self.stream(stream)?.removed_position.max(self.head.lost);
             (after, between(keys::BY_STREAM, stream, after + 1, head))
         };
         let Some(KeyValue { key, .. }) = self.log.page(&range, 1)?.kvs.pop() else {

@@ -3,6 +3,7 @@
 mod groups;
 mod log;
 mod odd_inputs;
+mod recovery;
 mod store;
 
 /// Checks a law with one seed, and says what is wrong.
