@@ -46,7 +46,7 @@ pub fn range(key: &str, is_prefix: bool) -> KeyRange {
 
 /// Deletes a key and writes its tombstone.
 pub(crate) fn remove(draft: &mut Draft<'_>, key: String) {
-    draft.put(tombstone(&key), vec![FORMAT], 0);
+    draft.put_for_deletion(tombstone(&key), vec![FORMAT], 0);
     draft.delete(key);
 }
 

@@ -49,17 +49,19 @@ impl Entry {
             let (flags, lock_index) = (rest.try_get_u64().ok()?, rest.try_get_u64().ok()?);
             let length = usize::from(rest.try_get_u8().ok()?);
             let session = str::from_utf8(rest.get(..length)?).ok()?.to_owned();
+            // The session is a part of other keys. With a slash it would name the lock of another entry.
+            (!session.contains('/')).then_some(())?;
             Some(Entry { flags, lock_index, session, value: rest.slice(length..), ..plain.clone() })
         };
         decode(pair.value.clone()).unwrap_or(plain)
     }
 
-    pub(crate) fn store(&self, draft: &mut Draft<'_>) {
+    pub(crate) fn encode(&self) -> Vec<u8> {
         let (flags, lock_index) = (self.flags.to_be_bytes(), self.lock_index.to_be_bytes());
         let session = self.session.as_bytes();
         let parts: [&[u8]; 6] =
             [&[FORMAT], &flags, &lock_index, &[session.len() as u8], session, &self.value];
-        draft.put(stored_key(&self.key), parts.concat(), 0);
+        parts.concat()
     }
 
     /// The entry in a response.
@@ -172,7 +174,7 @@ pub fn put(
         Mode::Release(_) => return Ok(false),
     }
     if old.as_ref() != Some(&new) {
-        new.store(draft);
+        draft.put(stored_key(key), new.encode(), 0);
     }
     Ok(true)
 }

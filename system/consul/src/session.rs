@@ -3,6 +3,10 @@
 //! A session is valid while its key under [`VALID`] exists. The end of the session's lease deletes that key, and so does
 //! [`invalidate`]. An invalid session gets no further lock. [`release`] then frees its locks, in several transactions if they
 //! are many, and deletes the session. Any member can continue these steps after a crash.
+//!
+//! The right to use sessions also allows writing their records as plain keys, but a record decides what happens to the entries of other
+//! users. So a record counts only as it was written together with its key under [`VALID`], on which users need no right. Any other record
+//! is damaged, and ends its session with the default settings.
 
 use crate::error::{Error, Result, quoted};
 use crate::fields::Fields;
@@ -100,10 +104,11 @@ impl Session {
         }
     }
 
-    /// Reads a stored pair; `None` for a foreign or damaged value.
+    /// Reads a stored pair; `None` for a foreign, damaged or rewritten value.
     pub fn decode(pair: &KeyValue) -> Option<Session> {
         let (id, created) = (keys::name_of(pair, SESSION), pair.create_revision);
-        is_id(&id).then_some(Session { id, created, ..keys::decode(&pair.value)? })
+        (is_id(&id) && pair.version <= 1 && pair.value.len() <= MAX_BYTES).then_some(())?;
+        Some(Session { id, created, ..keys::decode(&pair.value)? })
     }
 
     /// The seconds of the session's lease; `None` if it needs no lease. Consul ends a session after twice its TTL, and clients
@@ -193,7 +198,9 @@ pub fn lease(draft: &mut Draft<'_>, id: &str) -> Result<Option<i64>> {
 
 /// Whether a session may acquire locks.
 pub fn is_valid(draft: &mut Draft<'_>, id: &str) -> Result<bool> {
-    Ok(lease(draft, id)?.is_some())
+    let pair = if is_id(id) { draft.get(format!("{VALID}{id}"))? } else { None };
+    let Some(valid) = pair else { return Ok(false) };
+    Ok(get(draft, id)?.is_some_and(|session| session.created == valid.create_revision))
 }
 
 fn held_by(id: &str) -> String {
@@ -203,12 +210,18 @@ fn held_by(id: &str) -> String {
 /// Reads a session in order to end it. If its record is damaged or deleted and other keys remain, the session has the default settings.
 pub fn remains(draft: &mut Draft<'_>, id: &str) -> Result<Option<Session>> {
     let pair = draft.get(stored_key(id))?;
-    let session = pair.as_ref().and_then(Session::decode);
-    if session.is_some() || !is_id(id) {
-        return Ok(session);
+    if !is_id(id) {
+        return Ok(None);
     }
-    let held = KeyRange::prefix(held_by(id));
-    let is_left = pair.is_some() || is_valid(draft, id)? || !draft.peek(&held)?.is_empty();
+    // A lock needs the original record. So a record that is not older than all locks was deleted and created again.
+    let held = draft.peek(&KeyRange::prefix(held_by(id)))?;
+    let is_original = |session: &Session| {
+        held.iter().all(|lock| lock.create_revision == 0 || session.created < lock.create_revision)
+    };
+    if let Some(session) = pair.as_ref().and_then(Session::decode).filter(is_original) {
+        return Ok(Some(session));
+    }
+    let is_left = pair.is_some() || lease(draft, id)?.is_some() || !held.is_empty();
     let lock_delay_ms = DEFAULT_LOCK_DELAY.as_millis() as u64;
     Ok(is_left.then(|| Session { id: id.to_owned(), lock_delay_ms, ..Session::default() }))
 }
@@ -228,7 +241,7 @@ pub fn damaged(draft: &Draft<'_>) -> Result<BTreeSet<String>> {
 /// Makes a session invalid. Returns the session if it holds locks: [`release`] must follow. Otherwise the session is deleted.
 pub fn invalidate(draft: &mut Draft<'_>, id: &str) -> Result<Option<Session>> {
     let Some(session) = remains(draft, id)? else { return Ok(None) };
-    if is_valid(draft, id)? {
+    if lease(draft, id)?.is_some() {
         draft.delete(format!("{VALID}{id}"));
     }
     let held = KeyRange::prefix(held_by(id));
@@ -256,13 +269,14 @@ pub fn release(draft: &mut Draft<'_>, id: &str, delay_lease: i64) -> Result<bool
             continue;
         };
         if delay_lease != 0 {
-            draft.put(format!("{DELAYED}{key}"), vec![FORMAT], delay_lease);
+            draft.put_for_deletion(format!("{DELAYED}{key}"), vec![FORMAT], delay_lease);
         }
         if session.deletes {
             kv::remove(draft, &entry);
         } else {
             bytes += entry.value.len();
-            Entry { session: String::new(), ..entry }.store(draft);
+            let unlocked = Entry { session: String::new(), ..entry };
+            draft.put_for_deletion(kv::stored_key(&key), unlocked.encode(), 0);
         }
     }
     keys::remove(draft, stored_key(id));

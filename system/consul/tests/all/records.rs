@@ -6,6 +6,7 @@ use quorate_consul::fields::Fields;
 use quorate_consul::kv::{self, Mode};
 use quorate_consul::{Query, event, keys, registration, session, txn};
 use quorate_discovery::Probe;
+use quorate_store::{Action, Delete, Put};
 use serde_json::{Value, json};
 
 fn stored(store: &mut Store, key: &str) -> Vec<u8> {
@@ -142,4 +143,44 @@ fn random_bodies_never_panic() {
         let _ = store.run(|draft| registration::deregister(draft, fields));
     }
     assert!(accepted > 100, "only {accepted} bodies were registrations");
+}
+
+#[test]
+fn a_session_record_that_a_user_has_written_deletes_no_entry() {
+    for (is_created_again, locks_first) in
+        [(false, true), (true, true), (false, false), (true, false)]
+    {
+        let mut store = Store::new();
+        let id = store.plain_session(1);
+        let acquire = |store: &mut Store| {
+            store.run(|draft| kv::put(draft, "k", "v".into(), 0, &Mode::Acquire(id.clone())))
+        };
+        assert!(!locks_first || acquire(&mut store).unwrap());
+        let key = session::stored_key(&id);
+        let forged = String::from_utf8(stored(&mut store, &key)).unwrap().replace("false", "true");
+        if is_created_again {
+            store.apply(Action::Delete(Delete { range: keys::range(&key, false), prev_kv: false }));
+        }
+        store.apply(Action::Put(Put { key: key.into(), value: forged.into(), ..Put::default() }));
+        assert!(acquire(&mut store).is_err(), "the session gets no further lock");
+        store.run(|draft| session::invalidate(draft, &id)).unwrap();
+        assert!(store.run(|draft| session::release(draft, &id, 0)).unwrap());
+        let entry = store.run(|draft| kv::get(draft, "k")).unwrap();
+        assert_eq!(entry.map(|entry| entry.session), locks_first.then(String::new));
+    }
+}
+
+#[test]
+fn a_forged_entry_does_not_take_the_lock_of_another_from_its_session() {
+    let mut store = Store::new();
+    let id = store.plain_session(1);
+    store
+        .run(|draft| kv::put(draft, "other/k", "v".into(), 0, &Mode::Acquire(id.clone())))
+        .unwrap();
+    let session = format!("{id}/other");
+    let value = [&[1][..], &[0; 16], &[session.len() as u8], session.as_bytes()].concat().into();
+    store.apply(Action::Put(Put { key: kv::stored_key("k").into(), value, ..Put::default() }));
+    store.run(|draft| kv::delete(draft, "k", None)).unwrap();
+    store.run(|draft| session::release(draft, &id, 0)).unwrap();
+    assert_eq!(store.run(|draft| kv::get(draft, "other/k")).unwrap().unwrap().session, "");
 }
