@@ -129,7 +129,7 @@ pub fn delete(draft: &mut Draft<'_>, app: &str, if_version: Option<u64>) -> Resu
     }
     // The head stays, so that an expected version of the deleted app never matches a version of its successor.
     let newest = if mutant!(CONFIG_851_NUMBERS_RESTART) { 0 } else { newest };
-    draft.put(head_key(app), record::encode(&Head::empty(newest)), 0);
+    draft.put_for_deletion(head_key(app), record::encode(&Head::empty(newest)), 0);
     Ok(true)
 }
 

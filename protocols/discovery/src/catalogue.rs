@@ -135,9 +135,10 @@ pub fn delete_check(draft: &mut Draft<'_>, node: &str, id: &str) -> Result<bool,
         return delete_damaged(draft, keys::check(node, id));
     };
     draft.delete(old.key());
-    if let Some(mut owner) = instance(draft, node, &old.instance)? {
-        owner.record.checks.remove(id);
-        write(draft, &owner.record, owner.lease)?;
+    if let Some(mut owner) = instance(draft, node, &old.instance)?
+        && owner.record.checks.remove(id)
+    {
+        draft.put_for_deletion(owner.key(), owner.record.encode(), owner.lease);
     }
     Ok(true)
 }
@@ -177,7 +178,7 @@ pub fn delete_node(draft: &mut Draft<'_>, name: &str) -> Result<bool, Error> {
 
 /// Writes [`keys::MARKER`].
 pub fn touch(draft: &mut Draft<'_>) {
-    draft.put(keys::MARKER, Bytes::new(), 0);
+    draft.put_for_deletion(keys::MARKER, Bytes::new(), 0);
 }
 
 /// Begins the maintenance of an instance for a reason, or ends it with `None`. An empty `instance` stands for the whole node.

@@ -121,13 +121,7 @@ impl Config for ConfigService {
         let delete = |draft: &mut Draft<'_>| {
             quorate_config::delete(draft, app, *if_version).map_err(Refusal::from)
         };
-        // The deletion puts the head of the app, and must work in a full keyspace.
-        let (existed, _) = self
-            .0
-            .without_quota(self.0.host.clone())
-            .transact(&caller, delete)
-            .await
-            .map_err(|it| it.0)?;
+        let (existed, _) = self.0.transact(&caller, delete).await.map_err(|it| it.0)?;
         Ok(Response::new(pb::ConfigDeleteResponse { existed }))
     }
 
