@@ -42,6 +42,7 @@ mod limits;
 mod member;
 mod metrics;
 mod monitor;
+mod records;
 mod redis;
 mod router;
 mod run;

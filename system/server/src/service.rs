@@ -14,8 +14,9 @@ use crate::shards::await_release;
 use crate::trace;
 use quorate_host::stats::Counter;
 use quorate_host::{Host, View};
+use quorate_store::proposal::Effect;
 use quorate_store::shard::ShardError;
-use quorate_store::{Action, Caller, Outcome, StoreError};
+use quorate_store::{Action, AlarmKind, Caller, Outcome, StoreError, Txn, TxnOp, User, records};
 use quorate_wire::etcd::etcdserverpb as pb;
 use std::sync::Arc;
 use tonic::Status;
@@ -193,11 +194,6 @@ impl Service {
         })
     }
 
-    /// The state of the services of a keyspace without its quota, for writes that free space.
-    pub fn without_quota(&self, host: Host) -> Arc<Service> {
-        self.of_keyspace(host, Quota::default())
-    }
-
     /// Counts a stream of responses as a watcher of the keyspace, until the result is dropped.
     pub fn count_watcher(&self) -> Result<CountedWatcher, Status> {
         let (counted, open) = CountedWatcher::new(self.quota.usage.clone());
@@ -269,12 +265,55 @@ impl Service {
         Ok(self.host.view())
     }
 
-    /// Replicates an action of the caller and returns its outcome.
-    pub async fn write(&self, caller: Caller, action: Action) -> Result<Outcome, Status> {
-        audit::note(&action);
-        crate::monitor::measure::note_action(self.host.keyspace_id(), &action);
+    /// Replicates an action of the caller and returns its outcome. The action leaves alone the records that it does not name.
+    pub async fn write(&self, caller: Caller, mut action: Action) -> Result<Outcome, Status> {
+        self.admit_write(&caller, &action).await?;
+        records::spare_log_head(&*self.view(), &mut action);
+        if records::must_split(&*self.view(), &action) {
+            // The box keeps the future of all other writes small.
+            return Box::pin(self.write_in_parts(caller, action)).await;
+        }
+        self.write_if_room(caller, action).await
+    }
+
+    /// Does the same for an action with which a service deletes records. Its puts pass the quotas and the NOSPACE alarm.
+    pub async fn reclaim(&self, caller: Caller, action: Action) -> Result<Outcome, Status> {
+        self.admit_write(&caller, &action).await?;
+        let mut deletes = Txn::default();
+        if let Action::Txn(txn) = &action {
+            let is_delete = |operation: &&TxnOp| matches!(operation, TxnOp::Delete(_));
+            deletes.success.extend(txn.success.iter().filter(is_delete).cloned());
+        }
+        self.space.check_room(&Action::Txn(deletes), &self.host).await?;
+        // Without the alarm the entry is an ordinary one, so that the log stays readable for older builds.
+        let is_known = || self.host.level() >= Effect::RECLAIM_LEVEL;
+        let has_alarm = self.view().alarms().iter().any(|alarm| alarm.kind == AlarmKind::NoSpace);
+        if !has_alarm || !is_known() {
+            let outcome = self.propose(caller.clone(), action.clone()).await;
+            let outcome = outcome.map_err(|failure| errors::failed(&failure))?;
+            if outcome.result != Err(StoreError::NoSpace) || !is_known() {
+                return Ok(outcome);
+            }
+        }
+        let limit = self.limits.max_request_bytes;
+        let outcome = self.host.propose_effect(caller, Effect::Reclaim(action), limit).await;
+        outcome.map_err(|failure| errors::failed(&failure))
+    }
+
+    /// Notes a write, and checks the load and the caller's rights.
+    async fn admit_write(&self, caller: &Caller, action: &Action) -> Result<(), Status> {
+        audit::note(action);
+        crate::monitor::measure::note_action(self.host.keyspace_id(), action);
         self.check_load()?;
-        self.check_write(&caller, &action).await?;
+        self.check_write(caller, action).await?;
+        match &caller.user {
+            User::Named(user) => self.may_store(Some(user), action),
+            User::Nobody | User::Member => Ok(()),
+        }
+    }
+
+    /// Replicates a write that was admitted, if it fits into the quotas and onto the disk.
+    pub async fn write_if_room(&self, caller: Caller, action: Action) -> Result<Outcome, Status> {
         self.quota.check(&action, &self.host)?;
         self.space.check_quota(&action).await?;
         self.space.check_room(&action, &self.host).await?;

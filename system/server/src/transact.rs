@@ -23,13 +23,17 @@ impl Service {
         let began = Instant::now();
         while began.elapsed() < PATIENCE {
             let view = self.linearizable().await.map_err(not_applied)?;
-            let (result, txn) = {
+            let (result, is_deletion, txn) = {
                 let mut draft = Draft::new(&*view);
-                (change(&mut draft)?, draft.into_txn())
+                (change(&mut draft)?, draft.is_deletion(), draft.into_txn())
             };
             let Some(txn) = txn else { return Ok((result, view.revision())) };
             validate::check_txn(&txn, usize::MAX).map_err(|error| invalid(&error))?;
-            match settled(self.write(caller.clone(), Action::Txn(txn)).await?)? {
+            let outcome = match is_deletion {
+                true => self.reclaim(caller.clone(), Action::Txn(txn)).await?,
+                false => self.write(caller.clone(), Action::Txn(txn)).await?,
+            };
+            match settled(outcome)? {
                 (Answer::Txn { succeeded: true, .. }, revision) => return Ok((result, revision)),
                 (Answer::Txn { .. }, _) => {}
                 (other, _) => return Err(mismatch(&other).into()),

@@ -159,7 +159,7 @@ async fn forget_tombstones(
     range: Option<KeyRange>,
 ) -> Result<(), Failed> {
     let action = Action::Txn(keys::forget_tombstones(range));
-    settled(audit::without_notes(service.write(caller, action)).await?)?;
+    settled(audit::without_notes(service.reclaim(caller, action)).await?)?;
     Ok(())
 }
 

@@ -94,14 +94,19 @@ async fn end(service: &Service, caller: &Caller, id: &str) -> Result<(), Failed>
             tokio::time::sleep(Duration::from_millis(lock_delay_ms)).await;
             0
         } else {
-            let granted = grant(service, caller, 0, lock_delay_ms.div_ceil(1000) as i64).await;
-            granted.map_err(|status| Failed::from(status).unknown())?.id
+            let ttl = (lock_delay_ms.div_ceil(1000) as i64).max(service.limits.min_lease_ttl);
+            let id = service.host.random_lease_id();
+            let granted = service.reclaim(caller.clone(), Action::LeaseGrant { id, ttl }).await;
+            granted.and_then(errors::settled).map_err(|status| Failed::from(status).unknown())?;
+            id
         };
         let release = |draft: &mut Draft<'_>| session::release(draft, id, delay_lease);
         while !commit(service, caller, release).await.map_err(Failed::unknown)?.0 {}
     }
-    if let Some(id) = lease.filter(|lease| *lease != 0) {
-        // The lease has no key any more. If this fails, it ends by itself.
+    // Keys that somebody else has attached to the lease must not be deleted with the member's rights.
+    let is_empty = |lease| service.view().lease_keys(lease).is_ok_and(|keys| keys.is_empty());
+    if let Some(id) = lease.filter(|lease| *lease != 0 && is_empty(*lease)) {
+        // If this fails, the lease ends by itself.
         let _ = service.write(caller.clone(), Action::LeaseRevoke { id, term: None }).await;
     }
     Ok(())

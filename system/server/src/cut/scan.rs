@@ -4,6 +4,7 @@ use super::shard::Unfinished;
 use super::{Reader, Responses, Source, client};
 use crate::access::caller::Known;
 use crate::data::{key_range, leaderless_item};
+use crate::records::user_view;
 use crate::service::Service;
 use crate::{backup, errors};
 use bytes::Bytes;
@@ -75,7 +76,7 @@ impl Scan {
     }
 
     async fn strong(&self, view: Arc<View>, unfinished: Unfinished) -> Result<(), Status> {
-        let mut rest = Some(self.range.clone());
+        let (view, mut rest) = (user_view(view, &self.range), Some(self.range.clone()));
         while let Some(range) = rest {
             let (view, end) = (view.clone(), range.end.clone());
             let read = move || view.page(&range, 0, PAGE_KEYS, RESPONSE_BYTES);

@@ -10,6 +10,7 @@ use crate::access::caller::Known;
 use crate::errors;
 use crate::large::range_stream::{self, Counts};
 use crate::large::streamed_response::after;
+use crate::records::user_view;
 use crate::service::Service;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use quorate_causal::Access;
@@ -61,7 +62,7 @@ pub async fn open(
     request: DataScanRequest,
 ) -> Result<Answers<DataScanResponse>, Status> {
     let mut range = key_range(request.keys)?;
-    let keyspace = service.host.group().0;
+    let (keyspace, asked) = (service.host.group().0, range.clone());
     let (shown, revision) = if request.continuation.is_empty() {
         let shown = Shown::new(service, session, request.level, request.max_staleness_ms).await?;
         let revision = shown.view.revision();
@@ -83,7 +84,8 @@ pub async fn open(
     let limit = i64::try_from(request.limit).unwrap_or(i64::MAX);
     let range = Range { range, limit, revision, keys_only: request.keys_only, ..Range::default() };
     let served = shown.served_at(revision);
-    let messages = range_stream::open(service.clone(), known, range, shown.view, Counts::Sent);
+    let view = user_view(shown.view, &asked);
+    let messages = range_stream::open(service.clone(), known, range, view, Counts::Sent);
     Ok(Box::pin(messages.map(move |message| {
         let message = message.map_err(|status| super::outcome::of_read(&status))?;
         let part = message.range_response.unwrap_or_default();

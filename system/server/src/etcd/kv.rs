@@ -8,6 +8,7 @@ use crate::large::range_stream::Counts;
 use crate::large::{Found, NeedsWhole};
 use crate::large::{budget, range_stream, streamed_response};
 use crate::member::learner;
+use crate::records::user_view;
 use crate::service::Service;
 use crate::{convert, errors, large};
 use bytes::{Bytes, BytesMut};
@@ -43,7 +44,7 @@ impl KvService {
         serializable: bool,
         whole: bool,
     ) -> Result<(Found, Arc<View>), Status> {
-        let view = self.view_for(serializable).await?;
+        let view = user_view(self.view_for(serializable).await?, &range.range);
         self.0.may_read(known, &view, (&range.range).into())?;
         self.0.host.stats().ranges.count();
         let found = large::range(&self.0, &view, range, whole).await?;
@@ -61,7 +62,7 @@ impl KvService {
         let view = self.view_for(stale).await?;
         self.0.may_read_txn(known, &view, &txn)?;
         let revision = view.revision();
-        let read = move || view.read_txn(&txn);
+        let read = move || view.read_user_txn(&txn);
         let answer = match permit {
             None => read(),
             Some(_) => self.0.background.run(read).await,
@@ -156,7 +157,7 @@ impl Kv for KvService {
         let serializable = request.serializable;
         let range = convert::range(request)?;
         range_stream::check(&range)?;
-        let view = self.view_for(serializable).await?;
+        let view = user_view(self.view_for(serializable).await?, &range.range);
         self.0.may_read(&known, &view, (&range.range).into())?;
         self.0.host.stats().ranges.count();
         Ok(Response::new(range_stream::open(self.0.clone(), known, range, view, Counts::All)))

@@ -244,5 +244,5 @@ fn guess(view: &View, txn: &Txn, weigh: Weigh) -> Result<u64, Status> {
 
 /// Memory that the pairs of a range take.
 fn pairs_in(view: &View, range: &KeyRange, limit: i64, weigh: Weigh) -> Result<u64, Status> {
-    if range.is_single() { Ok(0) } else { weigh(view, range, limit) }
+    if range.is_single() { Ok(0) } else { weigh(&view.for_user(range), range, limit) }
 }

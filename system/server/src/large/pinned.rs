@@ -10,8 +10,10 @@
 //!
 //! A reader whose revision was compacted and whose view was released gets the error `compacted`, as in etcd.
 
+use crate::records::user_view;
 use crate::service::Service;
 use quorate_host::View;
+use quorate_store::KeyRange;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -27,13 +29,14 @@ const LONGEST: Duration = Duration::from_secs(60);
 /// A revision and a view that has it.
 pub struct Pinned {
     revision: i64,
+    hides_records: bool,
     held: Option<(Arc<View>, Instant)>,
 }
 
 impl Pinned {
     /// Reads `revision`, at first from `view`, which must have it.
     pub fn new(view: Arc<View>, revision: i64) -> Pinned {
-        Pinned { revision, held: Some((view, Instant::now())) }
+        Pinned { revision, hides_records: view.hides_records(), held: Some((view, Instant::now())) }
     }
 
     /// The view to read from. If the revision was compacted, the read fails.
@@ -48,7 +51,10 @@ impl Pinned {
                 return view.clone();
             }
         }
-        let view = service.view();
+        let view = match self.hides_records {
+            true => user_view(service.view(), &KeyRange::all()),
+            false => service.view(),
+        };
         self.held = Some((view.clone(), Instant::now()));
         view
     }

@@ -81,7 +81,9 @@ pub async fn create(
     let created = access.transact(|view, draft| {
         access.may_write(view, &rights(name)?)?;
         access.may_select(view, &settings.selection)?;
-        Log::open(view).and_then(|log| Group::create(draft, &log, name, &settings)).map_err(refused)
+        Log::recover(view)
+            .and_then(|log| Group::create(draft, &log, name, &settings))
+            .map_err(refused)
     });
     Ok(describe(&created.await?))
 }
@@ -105,7 +107,7 @@ pub async fn list(
         if !request.after.is_empty() {
             check_name("group name", &request.after).map_err(refused)?;
         }
-        let listed = Log::open(&view).and_then(|log| group::list(&log, &request.after));
+        let listed = Log::recover(&view).and_then(|log| group::list(&log, &request.after));
         let (names, more) = listed.map_err(refused)?;
         let groups = names.iter().map(|name| Ok(describe(&load(name)?)));
         let groups = groups.collect::<Result<_, Status>>()?;
@@ -191,6 +193,6 @@ fn take(
     granted.ok_or_else(errors::lease_not_found)?;
     access.service.may_lease(&access.known, view, *lease, Right::Write)?;
     let receive = Receive { lease: *lease, limit: (*limit).max(1) as usize, now_ms: now_ms() };
-    let received = Log::open(view).and_then(|log| group.receive(draft, &log, receive));
+    let received = Log::recover(view).and_then(|log| group.receive(draft, &log, receive));
     Ok((group, received.map_err(refused)?))
 }

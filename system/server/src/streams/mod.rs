@@ -4,7 +4,7 @@
 //! [`retention`] removes old events. Any member serves reads and subscriptions ([`subscribe`]). [`groups`] serves consumer groups.
 //!
 //! One commit holds the appends of many users, so the member commits in its own name. It checks the rights of each caller before
-//! ([`access`]). The commit carries the callers' fencing tokens, and counts against the quotas like any other write.
+//! ([`access`]). The commit carries the callers' fencing tokens, and counts against the quotas like any other write, unless it removes events.
 
 mod access;
 mod convert;
@@ -90,7 +90,7 @@ impl Streams for StreamsService {
         let (access, request) = Access::of(&self.0, request)?;
         let (read, view) = (convert::read(request), self.0.linearizable().await?);
         access.may_select(&view, &read.selection)?;
-        let log = Log::open(&view).map_err(refused)?;
+        let log = Log::recover(&view).map_err(refused)?;
         let quorate_streams::Page { records, more, next } = log.read(&read).map_err(refused)?;
         let records = records.into_iter().map(convert::record).collect();
         Ok(Response::new(pb::StreamReadResponse { records, head: log.head(), more, next }))
@@ -113,7 +113,7 @@ impl Streams for StreamsService {
         }
         let view = self.0.linearizable().await?;
         access.may_read(&view, &KeyRange::prefix(keys::stream_access(&prefix)))?;
-        let log = Log::open(&view).map_err(refused)?;
+        let log = Log::recover(&view).map_err(refused)?;
         let (streams, more) = log.streams(&prefix, &after).map_err(refused)?;
         let streams = streams.into_iter().map(convert::info).collect();
         let log = Some(convert::info(log.describe("").map_err(refused)?));
@@ -132,15 +132,9 @@ impl Streams for StreamsService {
         } else {
             access.may_write(&view, &access::stream(&stream)?)?;
         }
-        // The retention of a stream that does not exist frees nothing, so the quota applies to it.
-        let info = Log::open(&view).and_then(|log| log.describe(&stream));
-        let service = match info.is_ok_and(|info| info.version > 0) {
-            true => self.0.without_quota(self.0.host.clone()),
-            false => self.0.clone(),
-        };
         let pb::StreamRetention { max_count, max_age_ms, truncate } = retention.unwrap_or_default();
         let retention = quorate_streams::Retention { max_count, max_age_ms, truncate };
-        sequencer::run(&service, access.fences, Work::Retain(stream, retention)).await?;
+        sequencer::run(&self.0, access.fences, Work::Retain(stream, retention)).await?;
         Ok(Response::new(pb::StreamRetainResponse {}))
     }
 
@@ -153,7 +147,7 @@ impl Streams for StreamsService {
         let (key, snapshot) = (access::stream(&request.stream)?, Snapshot { version, data });
         let saved = access.transact(|view, draft| {
             access.may_write(view, &key)?;
-            let log = Log::open(view).map_err(refused)?;
+            let log = Log::recover(view).map_err(refused)?;
             log.save_snapshot(draft, &request.stream, &snapshot).map_err(refused)
         });
         Ok(Response::new(pb::StreamSaveSnapshotResponse { saved: saved.await? }))
@@ -166,7 +160,8 @@ impl Streams for StreamsService {
         let (access, pb::StreamGetSnapshotRequest { stream }) = Access::of(&self.0, request)?;
         let view = self.0.linearizable().await?;
         access.may_read(&view, &access::stream(&stream)?)?;
-        let snapshot = Log::open(&view).and_then(|log| log.snapshot(&stream)).map_err(refused)?;
+        let snapshot =
+            Log::recover(&view).and_then(|log| log.snapshot(&stream)).map_err(refused)?;
         let snapshot =
             snapshot.map(|Snapshot { version, data }| pb::StreamSnapshot { version, data });
         Ok(Response::new(pb::StreamGetSnapshotResponse { snapshot }))
@@ -180,7 +175,7 @@ impl Streams for StreamsService {
         check_name("source", &source).map_err(refused)?;
         let view = self.0.linearizable().await?;
         access.may_read(&view, &KeyRange::single(keys::source_access(&source)))?;
-        let position = Log::open(&view).and_then(|log| log.tracked(&source)).map_err(refused)?;
+        let position = Log::recover(&view).and_then(|log| log.tracked(&source)).map_err(refused)?;
         Ok(Response::new(pb::StreamTracking { source, position }))
     }
 

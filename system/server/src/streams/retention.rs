@@ -3,6 +3,7 @@
 use super::convert::refused;
 use super::now_ms;
 use super::sequencer::{self, Work};
+use crate::keyspace::quota::Quota;
 use crate::service::Service;
 use quorate_base::NodeId;
 use quorate_host::Host;
@@ -54,14 +55,14 @@ pub async fn apply_retention(service: &Service) {
 async fn sweep(service: &Service, host: &Host, from: &mut String) -> Result<(), Status> {
     let (began, mut idle_steps) = (Instant::now(), 0);
     while began.elapsed() < EVERY && idle_steps < IDLE_STEPS {
-        let step = match Log::open(&host.view()).map_err(refused)? {
+        let step = match Log::recover(&host.view()).map_err(refused)? {
             log if log.head() == 0 => break,
             log => log.sweep(from, now_ms()).map_err(refused)?,
         };
         if step.txn.success.is_empty() {
             idle_steps += 1;
         } else {
-            let service = service.without_quota(host.clone());
+            let service = service.of_keyspace(host.clone(), Quota::default());
             sequencer::run(&service, Vec::new(), Work::Sweep(from.clone())).await?;
         }
         let is_last = step.next.is_none();

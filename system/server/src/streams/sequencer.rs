@@ -8,8 +8,8 @@ use super::now_ms;
 use crate::errors::{self, mismatch, settled};
 use crate::service::Service;
 use crate::transact::not_applied;
-use quorate_host::{GroupId, MAX_PENDING, View};
-use quorate_store::{Action, Answer, Caller, Fence, Txn};
+use quorate_host::{GroupId, MAX_PENDING};
+use quorate_store::{Action, Answer, Caller, EngineRead, Fence, Txn};
 use quorate_streams::{Append, Appended, Batch, Error, Log, Retention};
 use quorate_wire::failure::of_code;
 use quorate_wire::native::v1::Outcome;
@@ -192,10 +192,25 @@ async fn commit(jobs: &[Job]) -> Result<Results, Status> {
     let Job { service, fences, since, .. } = &jobs[0];
     let mut is_linearizable = false;
     loop {
-        let (results, txn) = decide(&service.view(), jobs).map_err(refused)?;
+        let (results, txn, removes) = {
+            let view = service.view();
+            let log = Log::recover(&view).map_err(refused)?;
+            let removes = match &jobs[0].work {
+                Work::Append(_) => false,
+                // The retention of a stream that does not exist frees nothing.
+                Work::Retain(stream, _) => log.describe(stream).is_ok_and(|it| it.version > 0),
+                Work::Sweep(_) => true,
+            };
+            let (results, txn) = decide(log, jobs);
+            (results, txn, removes)
+        };
         if let Some(txn) = txn.filter(|txn| !txn.success.is_empty()) {
             let caller = Caller { fences: fences.clone(), ..service.host.myself() };
-            match settled(service.write(caller, Action::Txn(txn)).await?)?.0 {
+            let outcome = match removes {
+                true => service.reclaim(caller, Action::Txn(txn)).await?,
+                false => service.write(caller, Action::Txn(txn)).await?,
+            };
+            match settled(outcome)?.0 {
                 Answer::Txn { succeeded: true, .. } => return Ok(results),
                 Answer::Txn { .. } if since.elapsed() < PATIENCE => continue,
                 Answer::Txn { .. } => break,
@@ -213,9 +228,8 @@ async fn commit(jobs: &[Job]) -> Result<Results, Status> {
     Err(not_applied(Status::unavailable(why)))
 }
 
-/// The result of each job on a view, and the transaction with their writes.
-fn decide(view: &View, jobs: &[Job]) -> Result<(Results, Option<Txn>), Error> {
-    let log = Log::open(view)?;
+/// The result of each job on a log, and the transaction with their writes.
+fn decide<V: EngineRead>(log: Log<'_, V>, jobs: &[Job]) -> (Results, Option<Txn>) {
     let alone = match &jobs[0].work {
         Work::Retain(stream, retention) => log.retain(stream, *retention, now_ms()),
         Work::Sweep(from) => log.sweep(from, now_ms()).map(|sweep| sweep.txn),
@@ -225,11 +239,11 @@ fn decide(view: &View, jobs: &[Job]) -> Result<(Results, Option<Txn>), Error> {
                 Work::Append(append) => batch.append(append),
                 Work::Retain(..) | Work::Sweep(_) => unreachable!("these jobs run alone"),
             });
-            return Ok((results.collect(), Some(batch.into_txn())));
+            return (results.collect(), Some(batch.into_txn()));
         }
     };
-    Ok(match alone {
+    match alone {
         Ok(txn) => (vec![Ok(Appended::default())], Some(txn)),
         Err(error) => (vec![Err(error)], None),
-    })
+    }
 }

@@ -58,7 +58,7 @@ pub async fn open(
         // Like a refusal for removed events, this one is a response in the stream.
         return Ok(Box::pin(tokio_stream::once(Err(convert::other_history(subscription.history)))));
     }
-    let log = Log::open(&view).map_err(refused)?;
+    let log = Log::recover(&view).map_err(refused)?;
     subscription.read.after = after.unwrap_or(log.head());
     log.check_position(subscription.read.after).map_err(refused)?;
     let (sender, receiver) = mpsc::channel(1);
@@ -109,8 +109,8 @@ impl Subscription {
         loop {
             let view = self.service.view();
             self.check_rights(&view)?;
-            // The log is behind the subscription only if somebody has deleted its keys.
-            let page = Log::open(&view).and_then(|log| {
+            // The log is behind the subscription only if somebody has overwritten its head.
+            let page = Log::recover(&view).and_then(|log| {
                 log.check_position(self.read.after)?;
                 log.read(&self.read)
             });

@@ -167,7 +167,8 @@ impl Watchers {
         let id = if asked == 0 { self.free_id() } else { asked };
         // What a request may weigh on the wire, as in etcd.
         let fragment_bytes = self.service.limits.max_request_bytes + GRPC_OVERHEAD_BYTES;
-        let watcher = Watcher::new(request, id, revision, fragment_bytes)?;
+        let mut watcher = Watcher::new(request, id, revision, fragment_bytes)?;
+        watcher.cursor = watcher.cursor.for_user(&*view);
         // After the range was looked at: a request that is wrong twice gets etcd's refusal.
         if asked != 0 && self.is_taken(asked) {
             return Err(Refusal::DuplicateId);

@@ -195,11 +195,16 @@ impl Draft {
     }
 
     /// Writes the changed keys, and returns the revision. `None` if a key of the draft has changed since `view`.
-    pub async fn commit(self, service: &Service, view: &View) -> Result<Option<i64>, Status> {
+    pub async fn commit(
+        self,
+        service: &Service,
+        view: &View,
+        user: Option<&Bytes>,
+    ) -> Result<Option<i64>, Status> {
         let mut leases = Leases::default();
         let committed = match self.into_txn(service, &mut leases).await {
             Ok(txn) if txn.success.is_empty() => return Ok(Some(view.revision())),
-            Ok(txn) => propose(service, txn).await,
+            Ok(txn) => propose(service, user, txn).await,
             Err(status) => Err(not_applied(status)),
         };
         let unused = match &committed {
@@ -294,8 +299,10 @@ pub fn is_unknown(status: &Status) -> bool {
     failure.outcome() != Outcome::NotApplied
 }
 
-async fn propose(service: &Service, txn: Txn) -> Result<Option<i64>, Status> {
-    let outcome = service.write(service.host.myself(), Action::Txn(txn)).await?;
+async fn propose(service: &Service, user: Option<&Bytes>, txn: Txn) -> Result<Option<i64>, Status> {
+    let action = Action::Txn(txn);
+    service.may_store(user, &action)?;
+    let outcome = service.write(service.host.myself(), action).await?;
     if outcome.result == Err(StoreError::LeaseNotFound) {
         // A short lease has ended before the commit.
         return Ok(None);

@@ -175,7 +175,7 @@ impl<'a> Job<'a> {
             check_size(bytes.max(draft.size()))?;
             replies.push(output.split().freeze());
         }
-        let revision = draft.commit(self.service, &view).await?;
+        let revision = draft.commit(self.service, &view, self.user).await?;
         Ok(revision.map(|revision| RedisExecuteResponse {
             replies,
             revision,

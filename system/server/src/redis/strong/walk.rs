@@ -1,4 +1,5 @@
-//! Commands about all keys of a strong keyspace. Each command reads one view, in the order of the keys.
+//! Commands about all keys of a strong keyspace. Each command reads one view, in the order of the keys. Only a pattern that
+//! begins with `/quorate/` finds records of services.
 
 use super::{MAX_BYTES, check_size, draft, not_applied, stored};
 use crate::errors::{self, settled, unreadable};
@@ -12,7 +13,7 @@ use quorate_host::View;
 use quorate_host::eventual::time_of_day;
 use quorate_resp::{Reply, ScanOptions, glob, slot};
 use quorate_store::touch::Right;
-use quorate_store::{Action, AuthError, Delete, KeyRange, KeyValue};
+use quorate_store::{Action, AuthError, Delete, KeyRange, KeyValue, records};
 use std::collections::VecDeque;
 use tonic::Status;
 
@@ -65,6 +66,17 @@ pub async fn run(
     reply: &mut Reply<'_>,
 ) -> Result<i64, Status> {
     let (keyspace, now) = (service.host.group().0, time_of_day());
+    let pattern = if let Walk::Scan(options) = walk {
+        options.pattern.as_ref()
+    } else if let Walk::Keys(pattern) = walk {
+        Some(pattern)
+    } else {
+        None
+    };
+    let view = &match pattern.is_some_and(|pattern| records::is_named_by(pattern)) {
+        true => view.clone(),
+        false => view.for_user(&KeyRange::all()),
+    };
     let sees = |pair: &KeyValue| {
         let may_read = |rights: &Rights| rights.has(keyspace, &pair.key, Right::Read);
         !stored::is_expired(pair, now) && rights.as_ref().is_none_or(may_read)
