@@ -160,7 +160,7 @@ pub const FLAGS: &[Flag] = &[
         "enable-command-checks",
         "false",
         Bool,
-        "Let health checks run programs. Whoever may register a service can then run any program as this member.",
+        "Let health checks run programs. They run as this member, so only the role root may register them. Without authentication, everybody may.",
     ),
     works(
         "service-protection",

@@ -185,7 +185,11 @@ impl Call<'_> {
     pub(super) async fn change_agent(&self, change: AgentChange) -> Answer {
         let node = self.service.discovery.node_name();
         let caller = self.authorize(&[(of_node(node), Right::Write)]).await?;
-        register_node(self.service).await?;
+        let registered = register_node(self.service).await;
+        // A deregistration must also work when there is no space for the node.
+        if !matches!(change, AgentChange::DeregisterService | AgentChange::DeregisterCheck) {
+            registered?;
+        }
         without_notes(self.change_own_node(change, &caller, node)).await?;
         Ok(Reply::empty())
     }
@@ -202,12 +206,14 @@ impl Call<'_> {
                 let body = fields::parse(&self.body)?;
                 let (instance, checks) =
                     registration::agent_service(Fields::of("the body", &body)?, node)?;
+                service.may_register(self.known.user(), &checks)?;
                 let replaces = self.query.flag("replace-existing-checks")?;
                 service.register_here(caller, instance, checks, 0, replaces, |_| Ok(())).await?;
             }
             AgentChange::RegisterCheck => {
                 let body = fields::parse(&self.body)?;
                 let check = registration::agent_check(Fields::of("the body", &body)?, node)?;
+                service.may_register(self.known.user(), std::slice::from_ref(&check))?;
                 service.admit_checks(std::slice::from_ref(&check)).await?;
                 service
                     .change_catalogue(caller, |draft| catalogue::put_check(draft, &check))
