@@ -12,6 +12,8 @@
 //!
 //! Leases and revisions are not mirrored, only values. Other keys of the destination are not changed, including keys
 //! that were deleted at the source while no mirror ran.
+//!
+//! The mirror writes no [record of a service](quorate_store::records). The services of the destination have their own.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,6 +31,7 @@ use quorate_client::etcd::mvccpb::Event;
 use quorate_client::etcd::mvccpb::event::EventType;
 use quorate_client::{Client, Credentials, FROM_KEY, Options, Tls, prefix_end};
 use quorate_store::DEFAULT_KEYSPACE;
+use quorate_store::records::{is_named_by, is_record};
 
 use super::failure::{BAD_ARGUMENTS, ERROR, Failure};
 use super::global::Global;
@@ -47,7 +50,8 @@ const TELL: Duration = Duration::from_secs(30);
 /// Makes a mirror at the destination etcd cluster
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Prints every 30 s how many keys it has mirrored, and runs until it is interrupted.
+    after_help = "Prints every 30 s how many keys it has mirrored, and runs until it is interrupted. Event streams, configuration, services and
+Consul's entries are not mirrored: `snapshot save` copies them.
 
 Examples:
   quorate make-mirror 10.0.0.9:2379 --endpoints old-etcd:2379
@@ -156,6 +160,14 @@ impl Mirror {
             (false, "") => &arguments.prefix,
             (false, other) => other,
         };
+        if let Some(key) =
+            [replacement, &arguments.checkpoint_key].iter().find(|key| is_record(key.as_bytes()))
+        {
+            return Err(Failure::arguments(format!(
+                "{key:?} belongs to a service of the destination, whose records a mirror does not write: name another key, or copy \
+                 the records with `quorate snapshot save` and `restore`"
+            )));
+        }
         let source = global.client()?;
         let destination = Options {
             endpoints: vec![destination.clone()],
@@ -267,7 +279,7 @@ impl Mirror {
                 revision = answer.header.as_ref().map_or(0, |header| header.revision);
             }
             let (mut ops, mut bytes) = (Vec::new(), 0);
-            for pair in &answer.kvs {
+            for pair in answer.kvs.iter().filter(|pair| self.copies(&pair.key)) {
                 let size = pair.key.len() + pair.value.len();
                 if ops.len() == self.max_ops || bytes + size > BATCH_BYTES && !ops.is_empty() {
                     self.commit(std::mem::take(&mut ops)).await?;
@@ -298,7 +310,9 @@ impl Mirror {
                 EventType::Delete => self.delete(&pair.key),
             }
         };
-        let mut ops: Vec<RequestOp> = change.iter().map(op).collect();
+        let is_copied =
+            |event: &&Event| event.kv.as_ref().is_some_and(|pair| self.copies(&pair.key));
+        let mut ops: Vec<RequestOp> = change.iter().filter(is_copied).map(op).collect();
         // The last transaction stores the position, so that the position never includes missing changes.
         let room = self.max_ops - usize::from(self.checkpoint.is_some());
         while ops.len() > room {
@@ -345,6 +359,12 @@ impl Mirror {
     fn delete(&self, key: &[u8]) -> RequestOp {
         let delete = DeleteRangeRequest { key: self.renamed(key), ..Default::default() };
         RequestOp { request: Some(Request::RequestDeleteRange(delete)) }
+    }
+
+    /// False for a key that would be a record at the destination, and for a record that the prefix does not name. A source of an older
+    /// release lists those.
+    fn copies(&self, key: &[u8]) -> bool {
+        (is_named_by(&self.prefix) || !is_record(key)) && !is_record(&self.renamed(key))
     }
 
     /// The key at the destination.
