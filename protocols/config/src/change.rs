@@ -5,7 +5,7 @@ use crate::error::{Error, check_limit};
 use crate::names::{MAX_NAME_BYTES, check_key, check_values, invalid_key};
 use crate::record::{self, Audience, Head, Kind, Release, Version, head_key, overlay, version_key};
 use crate::schema::Schema;
-use crate::{MAX_KEYS, MAX_VERSION_BYTES, MAX_VERSIONS};
+use crate::{MASK, MAX_KEYS, MAX_VERSION_BYTES, MAX_VERSIONS};
 use quorate_base::mutant;
 use quorate_store::{Draft, KeyRange};
 use std::collections::{BTreeMap, BTreeSet};
@@ -159,13 +159,17 @@ fn set(head: &mut Head, version: &mut Version, edit: &Edit) -> Result<Kind, Erro
             changes.entry(key.clone()).or_insert(None);
         }
     }
-    for (key, value) in &changes {
+    for (key, value) in &mut changes {
         check_key(key).map_err(|error| match edit.secrets.contains(key) {
             // A misplaced quote or `=` puts a part of the value into the key.
             true => invalid_key("the name of a secret"),
             false => error,
         })?;
-        if value.is_some() && edit.secrets.contains(key) {
+        let (is_secret, is_marked) = (head.secrets.contains_key(key), edit.secrets.contains(key));
+        let present = version.values.get(key);
+        if is_mask(key, value.as_deref(), present, is_secret, is_marked)? {
+            *value = present.cloned();
+        } else if value.is_some() && is_marked {
             head.secrets.entry(key.clone()).or_insert(head.newest);
         } else if mutant!(CONFIG_859_SECRET_IS_FORGOTTEN) {
             head.secrets.remove(key);
@@ -193,6 +197,30 @@ fn set(head: &mut Head, version: &mut Version, edit: &Edit) -> Result<Kind, Erro
     }
     version.release = release;
     Ok(Kind::Stage)
+}
+
+/// Whether a new value is a mask that keeps the present value. Refuses a mask that would lose a secret.
+fn is_mask(
+    key: &str,
+    value: Option<&str>,
+    present: Option<&String>,
+    is_secret: bool,
+    is_marked: bool,
+) -> Result<bool, Error> {
+    match (value, present) {
+        _ if mutant!(CONFIG_1021_MASK_IS_STORED) => Ok(false),
+        (Some(MASK), Some(present)) if is_secret || present == MASK => Ok(true),
+        (Some(MASK), _) if is_secret || is_marked => Err(Error::Invalid(format!(
+            "the value of {key} is the mask {MASK}, and the app has no such secret to keep: set its real value, which `quorate config list --reveal` shows"
+        ))),
+        // The API masks a secret as an empty value with the mark.
+        (Some(""), Some(present)) if is_secret && is_marked && !present.is_empty() => {
+            Err(Error::Invalid(format!(
+                "the secret {key} is empty, as in a masked read: leave the key out to keep its value, or leave out the mark to empty it"
+            )))
+        }
+        _ => Ok(false),
+    }
 }
 
 fn rollback(
@@ -253,15 +281,16 @@ fn validate(head: &Head, old: &Version, new: &Version) -> Result<(), Error> {
             && mutant!(CONFIG_855_NEW_SCHEMA_NOT_APPLIED));
     let has_schema = !new.schema.is_empty() && !is_skipped;
     let schema = has_schema.then(|| Schema::compile(&new.schema)).transpose()?;
-    let check = |values, what| {
+    let check = |values, stored, what| {
         check_values(values)?;
         let is_secret = |key: &str| head.secrets.contains_key(key);
-        schema.as_ref().map_or(Ok(()), |schema| schema.check(values, what, &is_secret))
+        let stored = (new.schema == old.schema).then_some(stored);
+        schema.as_ref().map_or(Ok(()), |schema| schema.check(values, stored, what, &is_secret))
     };
-    let staged = new.staged_values();
-    check(&new.values, "the values")?;
+    let (staged, old_staged) = (new.staged_values(), old.staged_values());
+    check(&new.values, &old.values, "the values")?;
     if new.release.is_some() && !mutant!(CONFIG_856_STAGED_NOT_VALIDATED) {
-        check(&staged, "the staged values")?;
+        check(&staged, &old_staged, "the staged values")?;
     }
     Ok(())
 }

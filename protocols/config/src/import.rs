@@ -1,4 +1,4 @@
-//! Reads keys and values from the bytes of a `.env` file or a JSON object. Errors name a line or a key, and never quote a value.
+//! Reads keys and values from the bytes of a `.env` file, a `.properties` file or a JSON object. Errors name a line or a key, and never quote a value.
 //!
 //! ```
 //! let values = quorate_config::import::parse(b"export PORT=8080 # public\r\nNAME='a b'\r\n")?;
@@ -6,9 +6,96 @@
 //! # Ok::<(), String>(())
 //! ```
 
-use crate::{Values, check_key};
+use crate::{Values, check_key, properties};
 use quorate_base::mutant;
 use serde::de::{DeserializeOwned, IgnoredAny};
+
+/// The format of a file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Format {
+    /// Lines of the form `KEY=VALUE`.
+    Env,
+    /// One JSON object.
+    Json,
+    /// What `java.util.Properties` reads.
+    Properties,
+}
+
+/// The endings of the names of files that look like `.env` in part, and have other rules.
+const OTHER_FORMATS: [&str; 9] =
+    ["yaml", "yml", "toml", "ini", "xml", "hcl", "tfvars", "csv", "plist"];
+
+impl Format {
+    /// The format of a file, by its name and its content. An ending such as `.bak` or `.txt` is passed over.
+    ///
+    /// # Errors
+    /// The file has another format, or may have two.
+    pub fn of(name: &str, bytes: &[u8]) -> Result<Format, String> {
+        let name = name.to_ascii_lowercase();
+        let is_known =
+            |it: &&str| ["env", "properties", "json"].contains(it) || OTHER_FORMATS.contains(it);
+        let ending = name.split('.').skip(1).filter(is_known).last();
+        if ending == Some("properties") {
+            return Ok(Format::Properties);
+        }
+        let text = decode(bytes)?;
+        let start = text.trim_start();
+        match ending {
+            _ if start.starts_with('{') => Ok(Format::Json),
+            Some(other) if OTHER_FORMATS.contains(&other) => Err(format!(
+                "a .{other} file cannot be imported: convert it to JSON, or name its format with --format"
+            )),
+            _ if start.starts_with('[') => Err(
+                "the file has sections or is an array: use an object of JSON, or KEY=VALUE lines without sections".to_owned(),
+            ),
+            Some(_) => Ok(Format::Env),
+            None => match java_escape(&text) {
+                Some(line) => Err(format!(
+                    "line {line} has a backslash that .env keeps and .properties does not: choose with --format env or --format properties"
+                )),
+                None => Ok(Format::Env),
+            },
+        }
+    }
+
+    /// Parses a file of this format.
+    ///
+    /// # Errors
+    /// The file is malformed or ambiguous.
+    pub fn parse(self, bytes: &[u8]) -> Result<Values, String> {
+        match self {
+            Format::Env => dotenv(&decode(bytes)?),
+            Format::Json => json(&decode(bytes)?),
+            Format::Properties => {
+                properties::parse(&decode(bytes).or_else(|why| latin1(bytes).ok_or(why))?)
+            }
+        }
+    }
+}
+
+/// The number of the first line with an unquoted value that has an escape of Java, or continues on an indented line.
+fn java_escape(text: &str) -> Option<usize> {
+    let is_escape = |after: &str| {
+        let code = after.strip_prefix('u').and_then(|it| it.get(..4));
+        after.starts_with([':', '=']) || code.is_some_and(|it| u16::from_str_radix(it, 16).is_ok())
+    };
+    let has_escape = |(line, next): (&str, &str)| {
+        let value = line.split_once('=').map_or("", |(_, value)| value.trim_start());
+        let is_continued = value.ends_with('\\') && next.starts_with([' ', '\t']);
+        let is_plain = !line.trim_start().starts_with('#') && !value.starts_with(['"', '\'', '`']);
+        is_plain && (is_continued || value.split('\\').skip(1).any(is_escape))
+    };
+    text.lines().zip(text.lines().skip(1).chain([""])).position(has_escape).map(|index| index + 1)
+}
+
+/// Decodes ISO 8859-1, the encoding of Java's older files. Its control characters show that a file has another encoding.
+fn latin1(bytes: &[u8]) -> Option<String> {
+    let text: String = bytes.iter().map(|byte| char::from(*byte)).collect();
+    let is_other =
+        text.contains(|it| matches!(it, '\u{80}'..='\u{9f}')) || bytes.starts_with(b"\xef\xbb\xbf");
+    decode(text.as_bytes()).ok().filter(|_| !is_other)
+}
 
 /// Parses a file: as JSON if it begins with `{` or `[`, and as `.env` otherwise.
 ///
@@ -42,7 +129,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, String> {
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }
 
-fn insert(values: &mut Values, key: &str, value: String) -> Result<(), String> {
+pub(crate) fn insert(values: &mut Values, key: &str, value: String) -> Result<(), String> {
     match values.insert(key.to_owned(), value) {
         Some(earlier) if earlier != values[key] => {
             Err(format!("{key} has two different values: remove one"))
@@ -127,7 +214,7 @@ fn quoted(text: &str, quote: char) -> Option<(String, &str)> {
 /// Reads the fields one at a time. A parsed map would hide repeated keys and respell numbers such as `1.10`.
 fn json(text: &str) -> Result<Values, String> {
     serde_json::from_str::<IgnoredAny>(text).map_err(|error| format!("invalid JSON: {error}"))?;
-    let fields = text.trim().strip_prefix('{').ok_or("the JSON is an array: use an object")?;
+    let fields = text.trim().strip_prefix('{').ok_or("the JSON is no object: use an object")?;
     let (mut values, mut rest) = (Values::new(), fields.trim_start());
     while rest.starts_with('"') {
         let (key, _) = take::<String>(&mut rest)?;

@@ -7,9 +7,9 @@
 //!
 //! - The newest [`MAX_VERSIONS`] versions can be read, compared and restored. Each version is a key of its own, so
 //!   compaction erases none of them. A version number is never used twice, even after [`delete`].
-//! - The values that any instance sees satisfy the JSON Schema of their version.
+//! - No change adds a violation of the JSON Schema to the values that any instance sees, and a new schema must fit all values.
 //! - A staged [`Release`] reaches only its [`Audience`], and no instance leaves the audience before the release ends.
-//! - [`App`] returns the value of a secret only to a caller that asks for it. No error contains a secret.
+//! - [`App`] returns the value of a secret only to a caller that asks for it. No error contains a secret, and no mask replaces one.
 //!
 //! # Records
 //!
@@ -48,6 +48,7 @@ mod error;
 pub mod import;
 pub mod mutants;
 mod names;
+mod properties;
 mod record;
 mod schema;
 
@@ -57,6 +58,8 @@ pub use error::Error;
 pub use names::{check_key, variable_name};
 pub use record::{Audience, Kind, Release, Values, Version, head_key, prefix};
 
+/// What lists show instead of the value of a secret. A change that sets a secret to this text keeps its value.
+pub const MASK: &str = "********";
 /// The number of versions in the history of an app.
 pub const MAX_VERSIONS: u64 = 100;
 /// Most keys of an app.

@@ -33,4 +33,8 @@ quorate_base::mutants! {
         "An unquoted value ends at its first #, even in the middle of a word.";
     CONFIG_886_ANY_JSON_NUMBER_IS_AN_INTEGER = 886, "integers in JSON Schema", "integers",
         "A schema accepts 8e3 as an integer, which the program cannot parse.";
+    CONFIG_1020_CONDITIONS_SEE_ONLY_TEXT = 1020, "conditions on keys without a type", "conditions",
+        "A condition compares the text true with the boolean true, and so never holds.";
+    CONFIG_1021_MASK_IS_STORED = 1021, "lists that are imported again", "masks",
+        "The mask of a secret replaces its value.";
 }

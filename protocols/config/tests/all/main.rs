@@ -1,6 +1,7 @@
 //! The laws of configuration against a naive model, and what the crate does with odd schemas, files and records.
 
 mod import;
+mod keywords;
 mod model;
 mod records;
 mod schemas;
@@ -9,7 +10,9 @@ mod store;
 /// Checks a law with one seed, and says what is wrong.
 type Law = fn(u64) -> Result<(), String>;
 
-const LAWS: [(&str, Law); 6] = [
+const LAWS: [(&str, Law); 8] = [
+    ("conditions", schemas::conditions),
+    ("masks", import::masks),
     ("integers", schemas::integers),
     ("model", model::model),
     ("audience", records::audience),
