@@ -78,7 +78,7 @@ pub fn put_check(draft: &mut Draft<'_>, new: &Check) -> Result<(), Error> {
         })?;
         if old.instance != new.instance {
             delete_check(draft, &old.node, &old.id)?;
-        } else if old.monitored && new.monitored && old.definition == new.definition {
+        } else if old.monitored && new.monitored && old.probes_like(&new) {
             (new.status, new.detected, new.output) = (old.status, old.detected, old.output);
         }
     }

@@ -26,6 +26,8 @@ pub struct Attempt {
     pub probe: Probe,
     /// The time after which the probe has failed.
     pub timeout: Duration,
+    /// An HTTP probe follows redirects.
+    pub follows_redirects: bool,
     serial: u64,
 }
 
@@ -162,7 +164,7 @@ impl Monitor {
         for stored in index.checks_on(&self.node).filter(runs) {
             let same = old.remove(&stored.id).filter(|state| {
                 state.stored.created == stored.created
-                    && state.stored.definition == stored.definition
+                    && state.stored.probes_like(stored)
                     && state.stored.instance == stored.instance
             });
             let mut state = same.unwrap_or_else(|| State::new(now, stored.clone()));
@@ -202,6 +204,7 @@ impl Monitor {
                     check: state.stored.id.clone(),
                     probe: rules.probe.clone(),
                     timeout: Duration::from_millis(timeout.unwrap_or(DEFAULT_TIMEOUT_MS)),
+                    follows_redirects: state.stored.follows_redirects(),
                     serial: self.serial,
                 });
             }

@@ -36,6 +36,9 @@ pub const MAX_TIMEOUT_MS: u64 = 300_000;
 
 const FORMAT: u32 = 1;
 
+/// The entry of [`Check::extra`] that turns redirects off.
+const NO_REDIRECTS: &str = "DisableRedirects";
+
 /// Fields that the catalogue stores for an API without reading them.
 pub type Extra = BTreeMap<String, serde_json::Value>;
 
@@ -211,6 +214,22 @@ pub struct Check {
     pub definition: Definition,
     /// Opaque fields.
     pub extra: Extra,
+}
+
+impl Check {
+    /// Makes a redirect the result of an HTTP probe, and so critical.
+    pub fn disable_redirects(&mut self) {
+        self.extra.insert(NO_REDIRECTS.to_owned(), true.into());
+    }
+
+    pub(crate) fn follows_redirects(&self) -> bool {
+        !self.extra.contains_key(NO_REDIRECTS)
+    }
+
+    /// Whether the results of one check count for the other.
+    pub(crate) fn probes_like(&self, other: &Check) -> bool {
+        self.definition == other.definition && self.follows_redirects() == other.follows_redirects()
+    }
 }
 
 /// A record with the metadata of its key. In a draft, the revisions of the draft's own writes are 0.

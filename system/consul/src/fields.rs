@@ -2,6 +2,7 @@
 //! means that the field is absent.
 
 use crate::error::{Error, Result, quoted};
+use crate::shapes::Shape;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use std::time::Duration;
@@ -42,12 +43,39 @@ impl<'a> Fields<'a> {
 
     /// A field of any type.
     pub fn get(self, name: &str) -> Option<&'a Value> {
-        let matches = |key: &str| {
-            let letters = key.bytes().filter(|byte| *byte != b'_');
-            let lower = |byte: u8| byte.to_ascii_lowercase();
-            letters.map(lower).eq(name.bytes().map(lower))
-        };
-        self.0.iter().find(|(key, value)| matches(key) && !value.is_null()).map(|(_, value)| value)
+        let is_given = |(key, value): &(&String, &Value)| is_named(key, name) && !value.is_null();
+        self.0.iter().find(is_given).map(|(_, value)| value)
+    }
+
+    /// Refuses a field that no version of Consul has at this place, here or in the objects inside.
+    pub(crate) fn check(self, shape: &Shape) -> Result<()> {
+        for (key, value) in self.0.iter().filter(|(_, value)| !value.is_null()) {
+            let Some((name, inner)) = shape.inner.iter().find(|(name, _)| is_named(key, name))
+            else {
+                if shape.names.split_whitespace().any(|name| is_named(key, name)) {
+                    continue;
+                }
+                let (key, what) = (quoted(key), shape.what);
+                let all =
+                    shape.inner.iter().map(|(name, _)| *name).chain(shape.names.split_whitespace());
+                let all = all.collect::<Vec<_>>().join(", ");
+                return Err(Error::invalid(format!(
+                    "{what} has the unknown field {key}: expected one of {all}"
+                )));
+            };
+            let objects = match value {
+                Value::Array(list) => list.iter().collect(),
+                Value::Object(by_purpose) if *name == "TaggedAddresses" => {
+                    by_purpose.values().collect()
+                }
+                one => vec![one],
+            };
+            objects
+                .into_iter()
+                .filter_map(Value::as_object)
+                .try_for_each(|it| Fields(it).check(inner))?;
+        }
+        Ok(())
     }
 
     /// A field of a known type, or the default value of the type.
@@ -92,6 +120,11 @@ impl<'a> Fields<'a> {
         let list = value.as_array().ok_or_else(|| wrong(name, value, "a list"))?;
         list.iter().map(|value| Fields::of(name, value)).collect()
     }
+}
+
+fn is_named(key: &str, name: &str) -> bool {
+    let lower = |byte: u8| byte.to_ascii_lowercase();
+    key.bytes().filter(|byte| *byte != b'_').map(lower).eq(name.bytes().map(lower))
 }
 
 fn wrong(name: &str, value: &Value, expected: &str) -> Error {

@@ -8,7 +8,8 @@
 //! selector = name { "." name | "[" text "]" }
 //! ```
 //!
-//! A selector that passes through a list, such as `Checks.Status`, matches if any element does.
+//! A selector that passes through a list, such as `Checks.Status`, matches if any element does. That holds for `!=` and the other
+//! negated operators too, so `A != b` and `not A == b` differ there.
 
 use crate::error::{Error, Result, quoted};
 use regex::{Regex, RegexBuilder};
@@ -41,7 +42,8 @@ enum Expression {
     Any(Vec<Expression>),
     All(Vec<Expression>),
     Not(Box<Expression>),
-    Match(Vec<String>, Test),
+    /// A selector, a test, and whether the operator is the negated one.
+    Match(Vec<String>, Test, bool),
 }
 
 #[derive(Debug)]
@@ -108,10 +110,10 @@ impl Expression {
             Expression::Any(parts) => Ok(count(parts)? > 0),
             Expression::All(parts) => Ok(count(parts)? == parts.len()),
             Expression::Not(inner) => Ok(!inner.holds(entry)?),
-            Expression::Match(path, test) if entry.get(&path[0]).is_some() => {
-                Ok(test.holds_at(entry, path))
+            Expression::Match(path, test, is_negated) if entry.get(&path[0]).is_some() => {
+                Ok(test.holds_at(entry, path, *is_negated))
             }
-            Expression::Match(path, _) => {
+            Expression::Match(path, ..) => {
                 let fields = entry.as_object().into_iter().flat_map(|fields| fields.keys());
                 let fields = fields.map(String::as_str).collect::<Vec<_>>().join(", ");
                 let name = quoted(&path[0]);
@@ -122,13 +124,16 @@ impl Expression {
 }
 
 impl Test {
-    fn holds_at(&self, value: &Value, path: &[String]) -> bool {
-        let Some((name, rest)) = path.split_first() else { return self.holds(value) };
-        match (value, name.parse::<usize>()) {
-            (Value::Array(list), Ok(i)) => list.get(i).is_some_and(|one| self.holds_at(one, rest)),
-            (Value::Array(list), Err(_)) => list.iter().any(|one| self.holds_at(one, path)),
-            _ => value.get(name).is_some_and(|field| self.holds_at(field, rest)),
-        }
+    fn holds_at(&self, value: &Value, path: &[String], is_negated: bool) -> bool {
+        let Some((name, rest)) = path.split_first() else { return self.holds(value) != is_negated };
+        let next = match (value, name.parse::<usize>()) {
+            (Value::Array(list), Ok(i)) => list.get(i),
+            (Value::Array(list), Err(_)) => {
+                return list.iter().any(|one| self.holds_at(one, path, is_negated));
+            }
+            _ => value.get(name),
+        };
+        next.map_or(is_negated, |next| self.holds_at(next, rest, is_negated))
     }
 
     fn holds(&self, value: &Value) -> bool {
@@ -163,10 +168,6 @@ struct Parser<'a> {
 
 fn is_in_name(c: char) -> bool {
     c.is_alphanumeric() || "_-/".contains(c)
-}
-
-fn negated(is_negated: bool, expression: Expression) -> Expression {
-    if is_negated { Expression::Not(Box::new(expression)) } else { expression }
 }
 
 impl Parser<'_> {
@@ -208,7 +209,7 @@ impl Parser<'_> {
             return Err(self.expected(&format!("at most {MAX_DEPTH} levels of nesting")));
         }
         if self.take("not") {
-            return Ok(negated(true, self.factor(depth + 1)?));
+            return Ok(Expression::Not(Box::new(self.factor(depth + 1)?)));
         }
         if self.take("(") {
             let inner = self.expression(depth + 1)?;
@@ -219,12 +220,12 @@ impl Parser<'_> {
         let is_negated = self.take("not");
         if self.take("in") {
             let selector = self.selector()?;
-            return Ok(negated(is_negated, Expression::Match(selector, Test::Contains(value))));
+            return Ok(Expression::Match(selector, Test::Contains(value), is_negated));
         }
         self.rest = start;
         let selector = self.selector()?;
         let (is_negated, test) = self.test()?;
-        Ok(negated(is_negated, Expression::Match(selector, test)))
+        Ok(Expression::Match(selector, test, is_negated))
     }
 
     /// The operator after a selector with its value, and whether the operator is negated.

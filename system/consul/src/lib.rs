@@ -25,6 +25,7 @@ pub mod registration;
 pub mod render;
 pub mod route;
 pub mod session;
+mod shapes;
 pub mod txn;
 
 pub use error::{Error, Result, quoted};

@@ -2,6 +2,7 @@
 
 use crate::error::{Error, Result, quoted};
 use crate::fields::Fields;
+use crate::shapes;
 use quorate_discovery::{
     Check, Definition, Endpoint, Extra, Instance, MIN_INTERVAL_MS, Node, Probe, Status, Tls,
     Weights, catalogue,
@@ -14,6 +15,9 @@ use std::collections::BTreeMap;
 
 /// The time that a probe may take unless its check says otherwise, as in Consul.
 const DEFAULT_TIMEOUT_MS: u64 = 10_000;
+
+/// The shortest `DeregisterCriticalServiceAfter`. Consul raises a shorter one to this, so a service that starts slowly stays.
+const MIN_DEREGISTER_MS: u64 = 60_000;
 
 type Object = Map<String, Value>;
 type Headers = BTreeMap<String, Vec<String>>;
@@ -127,7 +131,11 @@ pub fn stored_check(fields: Fields<'_>, node: &str) -> Result<Check> {
     let (mut own, targets) = (Extra::new(), ["HTTP", "TCP", "UDP", "GRPC"]);
     keep::<String>(&mut own, given, &targets)?;
     keep::<String>(&mut own, given, &["Method", "Body", "TLSServerName", "OSService"])?;
-    keep::<bool>(&mut own, given, &["TLSSkipVerify", "TCPUseTLS", "GRPCUseTLS"])?;
+    keep::<bool>(
+        &mut own,
+        given,
+        &["TLSSkipVerify", "TCPUseTLS", "GRPCUseTLS", "DisableRedirects"],
+    )?;
     keep::<Headers>(&mut own, given, &["Header"])?;
     for name in ["Interval", "Timeout", "DeregisterCriticalServiceAfter"] {
         let time = given.duration(name)?.filter(|time| !time.is_zero());
@@ -192,15 +200,27 @@ fn monitored_check(fields: Fields<'_>, node: &str, id: String) -> Result<Check> 
         successes_before_passing: fields.read("SuccessBeforePassing")?,
         failures_before_warning: fields.read("FailuresBeforeWarning")?,
         failures_before_critical: fields.read("FailuresBeforeCritical")?,
-        deregister_after_ms: milliseconds(fields, "DeregisterCriticalServiceAfter")?.unwrap_or(0),
+        deregister_after_ms: milliseconds(fields, "DeregisterCriticalServiceAfter")?
+            .map_or(0, |ms| ms.max(MIN_DEREGISTER_MS)),
     };
-    Ok(Check { monitored: true, definition, ..check(fields, node, id)? })
+    let mut check = Check { monitored: true, definition, ..check(fields, node, id)? };
+    if fields.read("DisableRedirects")? {
+        check.disable_redirects();
+    }
+    Ok(check)
 }
 
 /// The body of `/v1/agent/check/register`.
 pub fn agent_check(fields: Fields<'_>, node: &str) -> Result<Check> {
+    fields.check(&shapes::AGENT_CHECK)?;
     fields.required("Name")?;
     monitored_check(fields, node, first_of(fields, &["ID", "CheckID", "Name"])?)
+}
+
+/// The status and the output in the body of `/v1/agent/check/update`.
+pub fn heartbeat(fields: Fields<'_>) -> Result<(Status, String)> {
+    fields.check(&shapes::HEARTBEAT)?;
+    Ok((status(&fields.required("Status")?)?, fields.text("Output")?))
 }
 
 fn listed_checks(fields: Fields<'_>) -> Result<Vec<Fields<'_>>> {
@@ -210,6 +230,7 @@ fn listed_checks(fields: Fields<'_>) -> Result<Vec<Fields<'_>>> {
 
 /// The body of `/v1/agent/service/register`.
 pub fn agent_service(fields: Fields<'_>, node: &str) -> Result<(Instance, Vec<Check>)> {
+    fields.check(&shapes::AGENT_SERVICE)?;
     let (instance, listed) = (instance(fields, node, "Name")?, listed_checks(fields)?);
     if instance.id == crate::catalog::OWN_SERVICE {
         return Err(Error::invalid(
@@ -234,6 +255,7 @@ pub fn agent_service(fields: Fields<'_>, node: &str) -> Result<(Instance, Vec<Ch
 
 /// Applies the body of `/v1/catalog/register`.
 pub fn register(draft: &mut Draft<'_>, fields: Fields<'_>) -> Result<()> {
+    fields.check(&shapes::REGISTRATION)?;
     let node = node(fields, "NodeMeta")?;
     let keeps_node: bool = fields.read("SkipNodeUpdate")?;
     if !keeps_node {
@@ -253,6 +275,7 @@ pub fn register(draft: &mut Draft<'_>, fields: Fields<'_>) -> Result<()> {
 
 /// Applies the body of `/v1/catalog/deregister`.
 pub fn deregister(draft: &mut Draft<'_>, fields: Fields<'_>) -> Result<()> {
+    fields.check(&shapes::DEREGISTRATION)?;
     let node = fields.required("Node")?;
     match (fields.text("ServiceID")?.as_str(), fields.text("CheckID")?.as_str()) {
         ("", "") => catalogue::delete_node(draft, &node)?,

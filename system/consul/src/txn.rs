@@ -3,7 +3,7 @@
 use crate::error::{Error, Result, quoted};
 use crate::fields::Fields;
 use crate::kv::{self, Entry, Mode, has_index};
-use crate::{keys, registration, render};
+use crate::{keys, registration, render, shapes};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use quorate_discovery::catalogue;
 use quorate_store::touch::Right;
@@ -101,6 +101,7 @@ fn right_of(verb: &str, reads: &[&str], writes: &[&str]) -> Result<Right> {
 
 impl<'a> Operation<'a> {
     fn parse(outer: Fields<'a>) -> Result<Operation<'a>> {
+        outer.check(&shapes::OPERATION)?;
         if let Some(fields) = outer.object("KV")? {
             let (verb, name) = (fields.required("Verb")?, fields.text("Key")?);
             let (right, is_tree) = (right_of(&verb, KV_READS, KV_WRITES)?, verb.ends_with("-tree"));

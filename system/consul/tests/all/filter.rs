@@ -8,7 +8,7 @@ fn entry() -> Value {
     json!({
         "Node": "nota", "Port": 443, "Tags": ["v1", "in"], "Notes": "", "On": true, "Ports": null,
         "Meta": {"env": "prod", "a.b": "say \"hi\""},
-        "Checks": [{"Status": "passing"}, {"Status": "warning"}],
+        "Checks": [{"Status": "passing", "Tags": ["a"]}, {"Status": "warning", "Tags": []}], "None": [],
     })
 }
 
@@ -18,6 +18,8 @@ fn expressions_select_what_they_say() {
         env in Meta; ot in Node; Tags contains v1; Tags not contains v; Notes is empty; Ports is empty; Tags is not empty
         Meta["a.b"] == "say \"hi\""; Meta.absent != x; Meta.absent is empty; Node matches `^n.*a$`; Node not matches x
         Checks.Status == warning; Checks.0.Status == passing; Checks.1.Status != passing; not not On == true
+        Checks.Status != passing; Checks.Status not matches pass; Checks.Status not contains warn; a not in Checks.Tags
+        Checks.Tags is empty; Checks.Tags is not empty; not Checks.Status == critical; not None.Status != passing
         Port == 443 or Port == 1 and On == false; not (Port == 1 or On == false)"#;
     for text in holding.split([';', '\n']) {
         let matches = |text: &str| Filter::parse(text).and_then(|filter| filter.matches(&entry()));

@@ -112,6 +112,68 @@ fn the_fields_of_a_check_become_its_probe() {
     assert_eq!((checks.len(), grpc.interval_ms, http.timeout_ms), (2, 100, 2000));
 }
 
+#[test]
+fn a_field_that_no_consul_has_is_refused() {
+    let check = json!({"Name": "c", "ttl": "1s", "output_max_size": 1, "Shell": "", "Token": "t"});
+    let proxy = json!({"destination_service_name": "a", "Upstreams": [{"local_bind_port": 1}]});
+    let mut service = json!({
+        "ID": "web", "enable_tag_override": true, "NAMESPACE": "", "Weights": {"Passing": 1}, "Proxy": proxy,
+        "tagged_addresses": {"lan": {"Port": 1}}, "Connect": {"Native": true}, "Ports": [{"Port": 1}],
+    });
+    let mut own = service.clone();
+    (own["Name"], own["Check"], own["Checks"]) = (json!("web"), check.clone(), json!([check]));
+    service["Service"] = json!("web");
+    let stored = json!({"Node": "x", "Name": "c", "ExposedPort": 0, "ModifyIndex": 0});
+    let node = json!({"Node": "x", "Address": "10.0.0.2", "Locality": {"Zone": "a"}});
+    let mut whole = node.clone();
+    (whole["Service"], whole["Check"]) = (service.clone(), stored.clone());
+    let operations = json!([
+        {"KV": {"Verb": "get", "Key": "a"}}, {"Node": {"Verb": "set", "Node": node}},
+        {"Service": {"Verb": "set", "Node": "x", "Service": service}}, {"Check": {"Verb": "set", "Check": stored}},
+    ]);
+    let bodies = [
+        own,
+        check,
+        json!({"Status": "passing"}),
+        whole,
+        json!({"Node": "x", "Address": ""}),
+        operations,
+    ];
+    for (kind, body) in bodies.iter().enumerate() {
+        let read = |body: &Value| match (kind, Fields::of("the body", body)) {
+            (0, fields) => registration::agent_service(fields?, "n1").map(drop),
+            (1, fields) => registration::agent_check(fields?, "n1").map(drop),
+            (2, fields) => registration::heartbeat(fields?).map(drop),
+            (3, fields) => Store::new().run(|draft| registration::register(draft, fields.clone()?)),
+            (4, fields) => {
+                Store::new().run(|draft| registration::deregister(draft, fields.clone()?))
+            }
+            _ => txn::parse(body).map(drop),
+        };
+        assert_eq!(read(body), Ok(()), "{body}");
+        let text = body.to_string();
+        // The names of tagged addresses are free.
+        for (at, _) in text.match_indices('{').filter(|(at, _)| !text[*at..].starts_with("{\"lan"))
+        {
+            let misspelt = format!("{}{{\"Chekc\": 1, {}", &text[..at], &text[at + 1..]);
+            let error = read(&serde_json::from_str(&misspelt).unwrap()).expect_err(&misspelt);
+            assert!(
+                error.status == 400 && error.message.contains("unknown field \"Chekc\""),
+                "{error}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_service_is_deregistered_after_a_minute_at_the_earliest() {
+    for (given, expected) in [("0s", 0), ("5s", 60_000), ("90s", 90_000)] {
+        let body = json!({"Name": "c", "TTL": "1s", "DeregisterCriticalServiceAfter": given});
+        let check = registration::agent_check(Fields::of("", &body).unwrap(), "n1").unwrap();
+        assert_eq!(check.definition.deregister_after_ms, expected);
+    }
+}
+
 fn random_json(dice: &mut Dice, depth: u32) -> Value {
     let words = "KV Node Service Check Checks Verb Key Name ID TTL Address Port Definition HTTP Weights LockDelay set get 9h";
     let word = |dice: &mut Dice| words.split(' ').nth(dice.below(19) as usize).unwrap();

@@ -261,7 +261,6 @@ impl Call<'_> {
             return Ok((status, self.query.text("note").to_owned()));
         }
         let body = fields::parse(&self.body)?;
-        let fields = Fields::of("the body", &body)?;
-        Ok((registration::status(&fields.required("Status")?)?, fields.text("Output")?))
+        registration::heartbeat(Fields::of("the body", &body)?)
     }
 }

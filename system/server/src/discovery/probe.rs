@@ -42,16 +42,17 @@ fn text(error: impl Display) -> String {
 
 /// Runs a probe within its time.
 pub async fn run(options: &DiscoveryOptions, attempt: &Attempt) -> (Status, String) {
-    let probed = tokio::time::timeout(attempt.timeout, probe(options, &attempt.probe)).await;
+    let probed = tokio::time::timeout(attempt.timeout, probe(options, attempt)).await;
     let probed = probed.unwrap_or_else(|_| Err(format!("no answer within {:?}", attempt.timeout)));
     probed.unwrap_or_else(|why| (Status::Critical, why))
 }
 
-async fn probe(options: &DiscoveryOptions, probe: &Probe) -> Probed {
-    match probe {
+async fn probe(options: &DiscoveryOptions, attempt: &Attempt) -> Probed {
+    match &attempt.probe {
         Probe::None | Probe::Ttl { .. } => Err("the check has nothing to probe".into()),
         Probe::Http { url, method, headers, body, tls } => {
-            http(options, http_url(url)?, (method, headers, body), tls).await
+            http(options, http_url(url)?, (method, headers, body), tls, attempt.follows_redirects)
+                .await
         }
         Probe::Tcp { address, tls } => {
             connect(options, address, tls.as_ref(), false).await?;
@@ -181,12 +182,21 @@ fn request(url: &Url, (method, headers, body): Parts<'_>) -> Result<Request<Full
     Ok(request)
 }
 
-async fn http(options: &DiscoveryOptions, mut url: Url, mut parts: Parts<'_>, tls: &Tls) -> Probed {
+async fn http(
+    options: &DiscoveryOptions,
+    mut url: Url,
+    mut parts: Parts<'_>,
+    tls: &Tls,
+    follows_redirects: bool,
+) -> Probed {
     for _ in 0..=MAX_REDIRECTS {
         let tls = Some(tls).filter(|_| url.scheme() == "https");
         let stream = connect(options, &address_of(&url), tls, false).await?;
         let (head, body) = exchange(stream, request(&url, parts)?).await.map_err(text)?;
-        let location = head.headers.get(LOCATION).filter(|_| head.status.is_redirection());
+        let location = head
+            .headers
+            .get(LOCATION)
+            .filter(|_| follows_redirects && head.status.is_redirection());
         let Some(location) = location.and_then(|location| location.to_str().ok()) else {
             let status = match head.status {
                 code if code.is_success() => Status::Passing,
