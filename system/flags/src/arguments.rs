@@ -107,7 +107,7 @@ pub(crate) fn nearest(name: &str) -> Option<&'static str> {
 }
 
 /// The Levenshtein distance: the number of insertions, deletions and replacements between two words.
-fn distance(from: &str, to: &str) -> usize {
+pub(crate) fn distance(from: &str, to: &str) -> usize {
     let to: Vec<char> = to.chars().collect();
     let mut row: Vec<usize> = (0..=to.len()).collect();
     for (i, left) in from.chars().enumerate() {

@@ -3,11 +3,23 @@
 //! A file whose name ends in `.toml` holds TOML, any other YAML, which includes JSON. The keys are the names of flags,
 //! and those in etcd's two TLS sections. As in etcd, an unknown key causes a warning and is ignored.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use saphyr_parser::{Event, Parser, ScalarStyle, Span, StrInput};
 
 use crate::FlagError;
 use crate::arguments;
 use crate::table::{self, Flag, Kind};
+
+/// The deepest nesting of YAML, also through aliases.
+const MAX_DEPTH: usize = 16;
+
+/// The most bytes that the anchors and aliases of a file may copy. A value counts 64 bytes and its text.
+const MAX_COPIED_BYTES: usize = 16 << 20;
+
+/// etcd's sections, with the prefix of the flags that each sets.
+const SECTIONS: [(&str, &str); 2] =
+    [("client-transport-security", "client-"), ("peer-transport-security", "peer-")];
 
 /// A setting in a configuration file.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,6 +31,7 @@ pub struct Entry {
 }
 
 /// A value in a file, in either notation.
+#[derive(Clone)]
 enum Node {
     /// `null` or empty: the key keeps its default.
     Null,
@@ -27,6 +40,23 @@ enum Node {
     Map(Vec<Pair>),
 }
 
+impl Node {
+    /// The bytes of a copy, and the levels below this value.
+    fn measure(&self) -> (usize, usize) {
+        let add = |(bytes, depth): (usize, usize), (key, node): (&str, &Node)| {
+            let (more, below) = node.measure();
+            (bytes + key.len() + more, depth.max(below + 1))
+        };
+        match self {
+            Node::Null => (64, 0),
+            Node::Text(text) => (64 + text.len(), 0),
+            Node::List(items) => items.iter().map(|item| ("", item)).fold((64, 0), add),
+            Node::Map(pairs) => pairs.iter().map(|it| (&*it.key, &it.value)).fold((64, 0), add),
+        }
+    }
+}
+
+#[derive(Clone)]
 struct Pair {
     key: String,
     /// The line of the key; unknown in TOML, whose parser does not report it.
@@ -79,15 +109,16 @@ pub fn parse(path: &str, text: &str, warnings: &mut Vec<String>) -> Result<Vec<E
     };
     let mut entries = Vec::new();
     for pair in pairs {
-        match (section(&pair.key), &pair.value) {
-            (Some(prefix), Node::Map(_)) => {
-                let Node::Map(inner) = pair.value else { continue };
+        let key = spelled_as_flag(&pair.key);
+        match (SECTIONS.iter().find(|(name, _)| *name == key), &pair.value) {
+            (Some(_), Node::Null) => {}
+            (Some((_, prefix)), Node::Map(inner)) => {
                 for pair in inner {
-                    let name = in_section(prefix, &pair.key);
-                    entries.extend(entry(&name, &pair, path, warnings).map_err(fail)?);
+                    let name = in_section(prefix, &spelled_as_flag(&pair.key));
+                    entries.extend(entry(&name, pair, path, warnings).map_err(fail)?);
                 }
             }
-            _ => entries.extend(entry(&pair.key, &pair, path, warnings).map_err(fail)?),
+            _ => entries.extend(entry(&key, &pair, path, warnings).map_err(fail)?),
         }
     }
     Ok(entries)
@@ -100,20 +131,14 @@ fn entry(
     path: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Option<Entry>, String> {
-    let name = name.replace('_', "-").to_ascii_lowercase();
-    let known = table::find(&name).or_else(|| table::find_experimental(&name));
-    if known.is_none() {
-        // A misspelt key is an error: if `client-cert-auht` were ignored, the member would let everybody in.
-        let near = arguments::nearest(&pair.key).or_else(|| arguments::nearest(&name));
-        if let Some(near) = near.filter(|_| !table::is_retired(&name)) {
-            let text = format!("unknown key {:?}: did you mean {near:?}?", pair.key);
-            return Err(pair.about(&text));
-        }
-        let text = format!("the unknown key {:?} has no effect", pair.key);
-        warnings.push(format!("{path}: {}", pair.about(&text)));
+    if table::find(name).or_else(|| table::find_experimental(name)).is_none() {
+        warnings.push(format!(
+            "{path}: {}",
+            pair.about(&unknown(name, pair).map_err(|it| pair.about(&it))?)
+        ));
         return Ok(None);
     }
-    let flag = arguments::lookup(&name, warnings).map_err(|FlagError(text)| pair.about(&text))?;
+    let flag = arguments::lookup(name, warnings).map_err(|FlagError(text)| pair.about(&text))?;
     let value = plain(&pair.value).map_err(|text| pair.about(&format!("{:?} {text}", pair.key)))?;
     Ok(value.map(|value| Entry { flag, value: as_written(flag.kind, value) }))
 }
@@ -143,12 +168,34 @@ fn as_written(kind: Kind, text: String) -> String {
     }
 }
 
-/// The prefix of the flags that a section of etcd's configuration file sets.
-fn section(key: &str) -> Option<&'static str> {
-    match key {
-        "client-transport-security" => Some("client-"),
-        "peer-transport-security" => Some("peer-"),
-        _ => None,
+fn spelled_as_flag(key: &str) -> String {
+    key.replace('_', "-").to_ascii_lowercase()
+}
+
+/// The warning for a key without a flag. A misspelt key is an error: if `client-cert-auht` were ignored, the member would let everybody in.
+fn unknown(name: &str, pair: &Pair) -> Result<String, String> {
+    let (written, key) = (&pair.key, spelled_as_flag(&pair.key));
+    if ["ca-file", "peer-ca-file"].contains(&key.as_str()) {
+        return Ok(format!(
+            "the retired key {written:?} has no effect: use \"trusted-ca-file\" and \"client-cert-auth\""
+        ));
+    }
+    let near = match pair.value {
+        _ if table::is_retired(name) || table::is_retired(&key) => None,
+        // No flag takes a map. Other maps often only hold anchors.
+        Node::Map(_) => {
+            SECTIONS.map(|it| it.0).into_iter().find(|it| arguments::distance(&key, it) <= 2)
+        }
+        Node::Null | Node::Text(_) | Node::List(_) => {
+            arguments::nearest(&key).or_else(|| arguments::nearest(name))
+        }
+    };
+    match near {
+        Some(near) if near == key => {
+            Err(format!("the key {written:?} does not belong in a section: move it out"))
+        }
+        Some(near) => Err(format!("unknown key {written:?}: did you mean {near:?}?")),
+        None => Ok(format!("the unknown key {written:?} has no effect")),
     }
 }
 
@@ -180,7 +227,8 @@ fn toml(text: &str) -> Result<Node, String> {
 }
 
 fn yaml(text: &str) -> Result<Node, String> {
-    let mut reader = Yaml { events: Parser::new_from_str(text) };
+    let mut reader =
+        Yaml { events: Parser::new_from_str(text), anchors: BTreeMap::new(), copied: 0 };
     loop {
         match reader.next()? {
             (Event::StreamStart | Event::DocumentStart(_), _) => {}
@@ -197,6 +245,9 @@ fn yaml(text: &str) -> Result<Node, String> {
 
 struct Yaml<'a> {
     events: Parser<'a, StrInput<'a>>,
+    /// The complete values that have an anchor, by the parser's numbers.
+    anchors: BTreeMap<usize, Node>,
+    copied: usize,
 }
 
 impl<'a> Yaml<'a> {
@@ -208,10 +259,32 @@ impl<'a> Yaml<'a> {
         }
     }
 
-    /// Reads the value that begins with this event.
-    fn node(&mut self, event: Event<'a>, span: Span, depth: u8) -> Result<Node, String> {
+    /// Reads the value that begins with this event, and remembers it if it has an anchor.
+    fn node(&mut self, event: Event<'a>, span: Span, depth: usize) -> Result<Node, String> {
         let fail = |text: &str| Err(format!("line {}: {text}", span.start.line()));
-        if depth > 3 {
+        let (anchor, is_alias) = match event {
+            Event::Scalar(_, _, anchor, _)
+            | Event::SequenceStart(anchor, _)
+            | Event::MappingStart(anchor, _) => (anchor, false),
+            _ => (0, matches!(event, Event::Alias(_))),
+        };
+        let node = self.content(event, span, depth)?;
+        if anchor != 0 || is_alias {
+            let (bytes, below) = node.measure();
+            self.copied += bytes;
+            if self.copied > MAX_COPIED_BYTES || depth + below > MAX_DEPTH {
+                return fail(&format!(
+                    "aliases may expand to {MAX_COPIED_BYTES} bytes and {MAX_DEPTH} levels"
+                ));
+            }
+            self.anchors.extend((!is_alias).then(|| (anchor, node.clone())));
+        }
+        Ok(node)
+    }
+
+    fn content(&mut self, event: Event<'a>, span: Span, depth: usize) -> Result<Node, String> {
+        let fail = |text: &str| Err(format!("line {}: {text}", span.start.line()));
+        if depth > MAX_DEPTH {
             return fail("settings are not nested as deeply as this");
         }
         match event {
@@ -231,16 +304,19 @@ impl<'a> Yaml<'a> {
                 }
             }
             Event::MappingStart(..) => self.map(depth),
-            Event::Alias(_) => fail("aliases (`*name`) are not supported: write the value itself"),
+            Event::Alias(anchor) => match self.anchors.get(&anchor) {
+                Some(node) => Ok(node.clone()),
+                None => fail("an alias stands inside of its own anchor"),
+            },
             _ => fail("expected a value"),
         }
     }
 
-    fn map(&mut self, depth: u8) -> Result<Node, String> {
+    fn map(&mut self, depth: usize) -> Result<Node, String> {
         let mut pairs: Vec<Pair> = Vec::new();
         loop {
             let (key, line) = match self.next()? {
-                (Event::MappingEnd, _) => return Ok(Node::Map(pairs)),
+                (Event::MappingEnd, _) => return merged(pairs),
                 (Event::Scalar(key, ..), span) => (key.into_owned(), span.start.line()),
                 (_, span) => return Err(format!("line {}: expected a key", span.start.line())),
             };
@@ -255,142 +331,20 @@ impl<'a> Yaml<'a> {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(path: &str, text: &str) -> Result<Vec<(String, String)>, String> {
-        let entries = parse(path, text, &mut Vec::new()).map_err(|error| error.0)?;
-        Ok(entries.into_iter().map(|entry| (entry.flag.name.to_owned(), entry.value)).collect())
+/// Replaces the key `<<` by the pairs of the maps that it names. A key of the map itself wins, and then the first of the others.
+fn merged(mut pairs: Vec<Pair>) -> Result<Node, String> {
+    let Some(at) = pairs.iter().position(|pair| pair.key == "<<") else {
+        return Ok(Node::Map(pairs));
+    };
+    let merge = pairs.remove(at);
+    let not_a_map = merge.about("\"<<\" needs a map, or a list of maps");
+    let mut keys: BTreeSet<String> = pairs.iter().map(|pair| spelled_as_flag(&pair.key)).collect();
+    for source in if let Node::List(sources) = merge.value { sources } else { vec![merge.value] } {
+        let Node::Map(more) = source else { return Err(not_a_map) };
+        pairs.extend(more.into_iter().filter(|pair| keys.insert(spelled_as_flag(&pair.key))));
     }
-
-    fn pairs(expected: &[(&str, &str)]) -> Vec<(String, String)> {
-        expected.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
-    }
-
-    #[test]
-    fn a_comment_does_not_begin_inside_of_quotes() {
-        let one = |text: &str| read("x", text).map(|read| read[0].1.clone());
-        assert_eq!(one("name: \"a \\\" #b\" # c\n").unwrap(), "a \" #b");
-        assert_eq!(one("name: \"a \\\\\" # c\n").unwrap(), "a \\");
-        assert_eq!(one("name: 'it''s #1' # c\n").unwrap(), "it's #1");
-        assert_eq!(one("name: '' # c\n").unwrap(), "");
-    }
-
-    #[test]
-    fn the_yaml_of_a_sample_is_read() {
-        let text = "# A comment.\n---\nname: 'n 1' # another\ndata-dir:\nheartbeat-interval: 50\n\
-                    listen-client-urls: http://a:1,http://b:2\npre-vote: True\n\
-                    watch-progress-notify-interval: 600000000000\n\
-                    log-outputs: [stderr, \"x y\"]\ncipher-suites: [\n  A, # one\n  B\n]\ninitial-cluster:\n  - a=http://a:1\n  - b=http://b:1\n\
-                    client-transport-security:\n  cert-file:\n  client-cert-auth: false\n\
-                    peer-transport-security:\n  auto-tls: true\nmetrics: basic\n";
-        let expected = pairs(&[
-            ("name", "n 1"),
-            ("heartbeat-interval", "50"),
-            ("listen-client-urls", "http://a:1,http://b:2"),
-            ("pre-vote", "true"),
-            ("watch-progress-notify-interval", "600000000000ns"),
-            ("log-outputs", "stderr,x y"),
-            ("cipher-suites", "A,B"),
-            ("initial-cluster", "a=http://a:1,b=http://b:1"),
-            ("client-cert-auth", "false"),
-            ("peer-auto-tls", "true"),
-            ("metrics", "basic"),
-        ]);
-        assert_eq!(read("etcd.conf.yml", text).unwrap(), expected);
-    }
-
-    #[test]
-    fn toml_and_json_say_the_same() {
-        let toml = "name = 'a'\nheartbeat_interval = 50\nlog-outputs = ['stderr', 'x']\n\
-                    [client-transport-security]\ncert-file = 'c'\n";
-        let json = r#"{"name":"a","heartbeat-interval":50,"log-outputs":["stderr","x"],"wal-dir":null,
-                     "client-transport-security":{"cert-file":"c"}}"#;
-        let mut expected = pairs(&[
-            ("name", "a"),
-            ("heartbeat-interval", "50"),
-            ("log-outputs", "stderr,x"),
-            ("cert-file", "c"),
-        ]);
-        expected.sort();
-        for (path, text) in [("a.toml", toml), ("a.json", json)] {
-            let mut read = read(path, text).unwrap();
-            read.sort();
-            assert_eq!(read, expected, "{path}");
-        }
-    }
-
-    #[test]
-    fn yaml_is_read_as_people_write_it() {
-        let one = |text: &str| read("x.YML", text).map(|read| read[0].clone());
-        let cluster = ("initial-cluster".to_owned(), "a=http://h:1,b=http://h:2".to_owned());
-        for text in [
-            "initial-cluster: >-\n  a=http://h:1,b=http://h:2\n",
-            "initial-cluster: |\n  a=http://h:1,b=http://h:2\n",
-            "initial-cluster:\n  a=http://h:1,b=http://h:2\n",
-            "initial-cluster:\n- a=http://h:1\n- b=http://h:2\n",
-            "\u{feff}initial-cluster: a=http://h:1,b=http://h:2\r\n",
-            "# an old Mac's\rinitial-cluster: a=http://h:1,b=http://h:2\r...\r",
-            "{\n\t\"initial-cluster\": \"a=http:\\/\\/h:1,b=http:\\/\\/h:2\"\n}\n",
-            "INITIAL_CLUSTER: 'a=http://h:1,b=http://h:2'",
-        ] {
-            assert_eq!(one(text).unwrap(), cluster, "{text:?}");
-        }
-        for (text, value) in [("yes", "true"), ("On", "true"), ("no", "false"), ("off", "false")] {
-            assert_eq!(one(&format!("pre-vote: {text}")).unwrap().1, value);
-            assert_eq!(one(&format!("name: {text}")).unwrap().1, text, "a name is a text");
-        }
-        assert_eq!(
-            read("x", "client-transport-security: {auto-tls: true}").unwrap(),
-            pairs(&[("auto-tls", "true")])
-        );
-        assert_eq!(read("x.TOML", "name = 'a'\r\n").unwrap(), pairs(&[("name", "a")]));
-        assert_eq!(read("x", "# nothing\n").unwrap(), []);
-    }
-
-    #[test]
-    fn files_of_windows_are_text_too() {
-        let utf16 =
-            |unit: fn(u16) -> [u8; 2]| "\u{feff}name: ü".encode_utf16().flat_map(unit).collect();
-        assert_eq!(decode(utf16(u16::to_le_bytes)).unwrap(), "\u{feff}name: ü");
-        assert_eq!(decode(utf16(u16::to_be_bytes)).unwrap(), "\u{feff}name: ü");
-        assert_eq!(decode(b"name: \xfc".to_vec()), None);
-    }
-
-    #[test]
-    fn keys_without_a_flag_are_warnings() {
-        let text =
-            "name: a\nmy-tool: {x: [1]}\nenable-v2: false\nproxy: 'off'\nlog-output: stderr\n";
-        let mut warnings = Vec::new();
-        let entries = parse("x", text, &mut warnings).unwrap();
-        assert_eq!(entries.len(), 1);
-        assert_eq!(warnings.len(), 4, "{warnings:?}");
-        assert_eq!(warnings[0], "x: line 2: the unknown key \"my-tool\" has no effect");
-    }
-
-    #[test]
-    fn what_is_not_understood_is_named_with_its_line() {
-        let cases = [
-            ("name: a\nno such\n", "x: line 3: "),
-            ("name: a\n\nnmae: b\n", "x: line 3: unknown key \"nmae\": did you mean \"name\"?"),
-            (
-                "client-transport-security:\n  client-cert-auht: true\n",
-                "x: line 2: unknown key \"client-cert-auht\": did you mean \"client-cert-auth\"?",
-            ),
-            ("name: {a: b}\n", "x: line 1: \"name\" holds a map; expected a value or a list"),
-            ("name: a\nname: b\n", "x: line 2: the key \"name\" is in line 1 already"),
-            ("name: &a b\ndata-dir: *a\n", "x: line 2: aliases (`*name`) are not supported"),
-            ("name: [[[[[[a]]]]]]\n", "x: line 1: settings are not nested as deeply as this"),
-            ("- a\n", "x: expected lines of the form `key: value`"),
-            ("name: 'a\n", "x: line 1: "),
-            ("name: a\nlog-outputs: [a,\nname: b\n", "x: line "),
-        ];
-        for (text, expected) in cases {
-            let error = read("x", text).unwrap_err();
-            assert!(error.starts_with(expected), "{error:?} does not start with {expected:?}");
-        }
-        assert!(read("x.toml", "name = ").is_err());
-        assert!(read("x", "{\"name\": {\"a\": 1}}").is_err());
-    }
+    Ok(Node::Map(pairs))
 }
+
+#[cfg(test)]
+mod tests;
