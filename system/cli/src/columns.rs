@@ -3,6 +3,7 @@
 /// Lays out a table. Every row has as many cells as the heading.
 pub fn table(heading: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> String {
     let heading = heading.iter().map(|cell| (*cell).to_owned()).collect::<Vec<_>>();
+    let rows = rows.into_iter().map(|row| row.iter().map(|it| crate::out::cell(it)).collect());
     let rows = std::iter::once(heading).chain(rows).collect::<Vec<_>>();
     let mut widths = vec![0; rows[0].len()];
     for row in &rows {

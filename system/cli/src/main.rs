@@ -35,6 +35,8 @@ fn main() -> ExitCode {
         println!("quorate {}", env!("CARGO_PKG_VERSION"));
         return ExitCode::SUCCESS;
     }
+    // The first call records them, before any command sets a handler.
+    quorate_local::signals::ignored();
     quorate_local::orphans::adopt();
     if is_local(&arguments) { local::main(arguments) } else { ctl::main(arguments) }
 }

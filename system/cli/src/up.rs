@@ -1,6 +1,5 @@
 //! `quorate up`: runs a cluster of real processes on this machine until Ctrl-C. The crate `quorate-local` does the work.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -134,6 +133,5 @@ fn introduction(cluster: &ClusterFile, path: &Path, took: Duration, missing: usi
 
 /// Prints to standard output and ignores errors: the reader may have closed it.
 fn say(text: &str) {
-    let mut out = std::io::stdout().lock();
-    let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    let _ = crate::out::send(std::io::stdout().lock(), text.as_bytes());
 }

@@ -23,6 +23,7 @@ pub mod page;
 mod process;
 pub mod ready;
 mod relay;
+pub mod signals;
 pub mod status;
 mod supervisor;
 pub mod up;

@@ -161,14 +161,26 @@ pub enum Stop {
 }
 
 impl Stop {
-    /// Listens for SIGINT, SIGTERM and SIGHUP.
+    /// Listens for SIGINT and SIGTERM, and for SIGHUP unless it is [ignored](crate::signals::ignored).
     ///
     /// # Errors
     /// When the operating system refuses.
     pub fn on_signals() -> std::io::Result<Stop> {
-        let [interrupt, terminate, hangup] =
-            [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()].map(signal);
-        Ok(Stop::Signals([interrupt?, terminate?, hangup?]))
+        let ignores_hangup = crate::signals::ignored().contains(&rustix::process::Signal::HUP);
+        let (mut interrupt, mut terminate) =
+            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        if !ignores_hangup {
+            return Ok(Stop::Signals([interrupt, terminate, signal(SignalKind::hangup())?]));
+        }
+        let (ask, asked) = watch::channel(());
+        tokio::spawn(async move {
+            while tokio::select! { it = interrupt.recv() => it, it = terminate.recv() => it }
+                .is_some()
+            {
+                ask.send_replace(());
+            }
+        });
+        Ok(Stop::Asked(asked))
     }
 
     async fn next(&mut self) {

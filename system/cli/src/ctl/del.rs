@@ -12,7 +12,6 @@ use super::eventual::{self, Terms, unless_eventual};
 use super::failure::Failure;
 use super::get::interval;
 use super::global::Global;
-use super::output::Format;
 
 /// The time for cancelling the deletion of a range that is given by its two ends.
 const TIME_TO_CANCEL: Duration = Duration::from_secs(2);
@@ -56,9 +55,6 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let (terms, version) = (arguments.terms.clone(), arguments.if_version.clone());
     let request = arguments.request()?;
     let mut output = global.output()?;
-    if version.is_some() && output.format == Format::Table {
-        return Err(output.unsupported());
-    }
     if let Some((key, end)) = ends {
         eprintln!(
             "Warning: Keys between {key:?} and {end:?} will be deleted. Please interrupt the command within next 2 \

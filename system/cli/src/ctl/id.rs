@@ -76,9 +76,6 @@ fn parse_unit(text: &str) -> Result<u32, String> {
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let (mut output, client) = (global.output()?, global.client_of_cluster()?);
-    if matches!(output.format, Format::Fields | Format::Protobuf) {
-        return Err(output.unsupported());
-    }
     match arguments.command {
         Command::Next { count } => {
             let mut ids = client.next_ids(count).await?.map(|id| id.to_string());

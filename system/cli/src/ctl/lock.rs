@@ -19,6 +19,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::failure::{ERROR, Failure};
 use super::global::Global;
+use super::output::Format;
 use super::{answers, guard};
 
 /// The lifetime of etcd's sessions in seconds, used if `--ttl` is not positive.
@@ -55,12 +56,29 @@ pub struct Arguments {
     by: Option<OsString>,
 }
 
+impl Arguments {
+    /// The first word, if it names a command for guards.
+    fn guard_command(&self, is_etcdctl: bool) -> Option<&'static str> {
+        let first = self.words.first().filter(|_| !is_etcdctl)?;
+        ["guard", "unguard", "guards"].into_iter().find(|name| first == name)
+    }
+
+    /// The output formats that the command does not have; `None` if only the program that it runs prints.
+    pub fn missing_formats(&self, is_etcdctl: bool) -> Option<&'static [Format]> {
+        match self.guard_command(is_etcdctl) {
+            Some("guards") => Some(&[]),
+            None if self.words.len() + self.rest.len() > 1 => None,
+            Some(_) | None => Some(&[Format::Table]),
+        }
+    }
+}
+
 pub async fn run(arguments: Arguments, global: &Global, is_etcdctl: bool) -> Result<(), Failure> {
+    let guard_command = arguments.guard_command(is_etcdctl);
     let Arguments { words, rest, ttl, by } = arguments;
-    let first = words.first().and_then(|word| word.to_str()).unwrap_or_default().to_owned();
-    if !is_etcdctl && ["guard", "unguard", "guards"].contains(&first.as_str()) {
+    if let Some(name) = guard_command {
         let words = words.into_iter().skip(1).chain(rest).collect();
-        return guard::run(&first, words, by, global).await;
+        return guard::run(name, words, by, global).await;
     }
     if by.is_some() {
         return Err(Failure::arguments("--by belongs to `quorate lock guard PREFIX --by LOCK`"));
@@ -167,6 +185,7 @@ pub async fn run_command(
         Ok(_) | Err(_) => fence.to_string(),
     };
     let mut program = Command::new(&command[0]);
+    quorate_local::signals::keep_ignored(&mut program, None);
     if is_tied {
         end_with_this_process(&mut program);
     }

@@ -28,6 +28,7 @@ mod endpoint;
 mod endpoint_print;
 mod eventual;
 mod failure;
+mod formats;
 mod get;
 mod global;
 mod guard;
@@ -192,6 +193,9 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
     use Command::{Counter, Del, Flag, Get, Hash, History, Put, Set};
     let Arguments { command, global, .. } = arguments;
+    if let Err(failure) = formats::check(&command, &global, is_etcdctl) {
+        return failure.report();
+    }
     let is_on_keys = matches!(
         command,
         Get(_) | Put(_) | Del(_) | Counter(_) | Set(_) | Hash(_) | History(_) | Flag(_)

@@ -4,7 +4,6 @@
 //! If the reader has closed the pipe, the command ends without a message.
 
 use std::fmt::Display;
-use std::io::Write as _;
 
 use prost::Message;
 use quorate_client::etcd::etcdserverpb::ResponseHeader;
@@ -136,7 +135,9 @@ impl Output {
         let header: Vec<String> =
             header.iter().map(|name| name.to_uppercase().replace('_', " ")).collect();
         let mut widths: Vec<usize> = header.iter().map(|name| name.chars().count()).collect();
-        for row in rows {
+        let rows: Vec<Vec<String>> =
+            rows.iter().map(|row| row.iter().map(|it| crate::out::cell(it)).collect()).collect();
+        for row in &rows {
             for (width, cell) in widths.iter_mut().zip(row) {
                 *width = (*width).max(cell.chars().count());
             }
@@ -167,9 +168,7 @@ impl Output {
     /// # Errors
     /// Standard output cannot be written. If its reader has closed the pipe, the failure has no message.
     pub fn flush(&mut self) -> Result<(), Failure> {
-        let mut stdout = std::io::stdout().lock();
-        stdout.write_all(&self.buffer)?;
-        stdout.flush()?;
+        crate::out::send(std::io::stdout().lock(), &self.buffer)?;
         self.buffer.clear();
         Ok(())
     }

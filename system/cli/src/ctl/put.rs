@@ -12,7 +12,6 @@ use super::answers;
 use super::eventual::{self, Terms, unless_eventual};
 use super::failure::Failure;
 use super::global::Global;
-use super::output::Format;
 use super::units::parse_number;
 
 const USAGE: &str = "put command needs 1 argument and input from stdin or 2 arguments";
@@ -67,9 +66,6 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let request = arguments.request(read_stdin)?;
     let (mut output, client) = (global.output()?, global.client()?);
     if is_conditional {
-        if output.format == Format::Table {
-            return Err(output.unsupported());
-        }
         let condition = match (value, version) {
             (Some(value), _) => Condition::value(&request.key, value.into_vec()),
             (None, Some(version)) => Condition::version(&request.key, version),

@@ -214,9 +214,6 @@ impl From<Heartbeat> for DiscoveryUpdateCheckRequest {
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let mut output = global.output()?;
-    if matches!(output.format, Format::Fields | Format::Protobuf) {
-        return Err(output.unsupported());
-    }
     // The variable QUORATE_KEYSPACE is meant for the other commands of a shell.
     let is_named = |name: &&str| std::env::var("QUORATE_KEYSPACE").as_deref() != Ok(*name);
     if global.keyspace()?.filter(is_named).is_some_and(|name| name != DEFAULT_KEYSPACE) {

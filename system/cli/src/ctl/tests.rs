@@ -102,6 +102,19 @@ fn every_command_has_an_example() {
 }
 
 #[test]
+fn every_command_is_tried_in_every_format() {
+    fn look(path: &str, command: &clap::Command) {
+        for below in command.get_subcommands() {
+            look(format!("{path} {}", below.get_name()).trim(), below);
+        }
+        let lines = include_str!("../../tests/all/safety/inputs/commands.txt").lines();
+        let mut lines = lines.map(|line| line.trim_start_matches(['~', '!', ' ']));
+        assert!(lines.any(|line| line.starts_with(path)), "commands.txt has no line for {path}");
+    }
+    look("", &Arguments::command());
+}
+
+#[test]
 fn the_help_names_every_command() {
     let help = include_str!("help.txt");
     for command in Arguments::command().get_subcommands() {

@@ -1,7 +1,7 @@
 //! `top`: the overview of the dashboard in a terminal.
 
 use std::collections::BTreeMap;
-use std::io::IsTerminal as _;
+use std::io::{IsTerminal as _, Write as _};
 use std::time::Duration;
 
 use clap::Args;
@@ -17,7 +17,7 @@ use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::output::{Format, Output};
 use super::units::{format_duration, format_size};
-use crate::columns;
+use crate::{columns, out};
 
 /// The seconds that a chart shows, one for each character.
 const SECONDS: usize = 40;
@@ -43,9 +43,6 @@ pub struct Arguments {
 
 pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     let mut output = global.output()?;
-    if matches!(output.format, Format::Fields | Format::Protobuf) {
-        return Err(output.unsupported());
-    }
     let is_screen = std::io::stdout().is_terminal();
     let count = arguments.count.unwrap_or(if is_screen { u64::MAX } else { 1 });
     let (client, endpoints) = (global.client_with_timeout(None)?, global.endpoints()?);
@@ -59,9 +56,12 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
             return Err(why);
         }
         if screen.shown > 0 {
-            // On a screen the line is written over itself.
-            let (start, end) = if is_screen { ("\r\x1b[K", "") } else { ("", "\n") };
-            eprint!("{start}No report from {endpoint}; trying again.{end}");
+            let notice = format!("No report from {endpoint}; trying again.");
+            if is_screen {
+                out::replace_line(&notice)
+            } else {
+                eprintln!("{notice}")
+            }
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
     }
@@ -79,6 +79,7 @@ struct Screen {
 /// Replaces the picture on the screen. What does not fit is cut off, so that the picture does not scroll.
 fn on_screen(picture: &str) -> String {
     let rows = rustix::termios::tcgetwinsize(std::io::stdout()).map_or(0, |size| size.ws_row);
+    let picture = out::harmless(picture.as_bytes());
     let lines = picture.lines().take(if rows > 1 { usize::from(rows) - 1 } else { usize::MAX });
     format!("\x1b[H\x1b[J\x1b[?7l{}\x1b[?7h", Vec::from_iter(lines).join("\n"))
 }
@@ -131,7 +132,9 @@ impl Screen {
             let load = Vec::from_iter(self.load.values().copied());
             match output.format {
                 Format::Json => output.line(as_json(&report)?),
-                _ if self.is_screen => output.line(on_screen(&draw(&report, &load))),
+                _ if self.is_screen => {
+                    writeln!(std::io::stdout(), "{}", on_screen(&draw(&report, &load)))?
+                }
                 _ => output.line(draw(&report, &load)),
             }
             output.flush()?;

@@ -47,12 +47,6 @@ impl Wait {
     }
 }
 
-/// Refuses an output format that these commands do not have. Call it before the first change.
 pub fn wants_json(global: &Global) -> Result<bool, Failure> {
-    let output = global.output()?;
-    match output.format {
-        Format::Simple | Format::Table => Ok(false),
-        Format::Json => Ok(true),
-        Format::Fields | Format::Protobuf => Err(output.unsupported()),
-    }
+    Ok(global.output()?.format == Format::Json)
 }

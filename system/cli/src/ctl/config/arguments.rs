@@ -41,13 +41,17 @@ pub enum Command {
         #[command(flatten)]
         edit: EditFlags,
     },
-    /// Sets the keys of a .env file or a JSON object, all at once
+    /// Sets the keys of a .env, .properties or JSON file, all at once
     #[command(after_help = "Examples:
   quorate config import .env --secret=DB_PASSWORD,API_TOKEN
-  quorate config import settings.json --replace")]
+  quorate config import settings.json --replace
+  quorate config import --format properties - < application.properties")]
     Import {
         /// The file, or - for the standard input
         file: PathBuf,
+        /// The format of the file [default: by its name and its content]
+        #[arg(long)]
+        format: Option<FileFormat>,
         /// Remove the keys that the file does not have
         #[arg(long)]
         replace: bool,
@@ -230,6 +234,17 @@ pub struct RunFlags {
     /// How long the program may take to end at a restart, before it is killed
     #[arg(long, default_value = "10s", value_parser = parse_duration)]
     pub grace: Duration,
+    /// Leave ETCDCTL_USER, ETCDCTL_PASSWORD and ETCDCTL_AUTH_JWT_TOKEN in the program's environment
+    #[arg(long)]
+    pub pass_login: bool,
+}
+
+/// The formats that `import` reads.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub enum FileFormat {
+    Env,
+    Properties,
+    Json,
 }
 
 /// The signals that tell a program to read its files again.

@@ -13,12 +13,12 @@ use std::path::Path;
 use quorate_client::native as pb;
 use quorate_client::native::config_release_request::Step;
 use quorate_client::{Client, WriteError};
-use quorate_config::import;
+use quorate_config::{MASK, Values, import};
 
 use super::failure::{ERROR, Failure, INVALID_INPUT, IO, LOST_RACE};
 use super::global::Global;
 use super::waiting::wants_json;
-use arguments::{AudienceFlags, ChangeFlags, Command, EditFlags, ReadFlags};
+use arguments::{AudienceFlags, ChangeFlags, Command, EditFlags, FileFormat, ReadFlags};
 use print::Printer;
 
 /// Most bytes that a command reads from a file or the standard input.
@@ -36,11 +36,8 @@ pub async fn run(Arguments { app, command }: Arguments, global: &Global) -> Resu
             )
             .await
         }
-        Command::Import { file, replace, edit } => {
-            let values = import::parse(&read_file(&file)?).map_err(|why| invalid(&file, &why))?;
-            if values.is_empty() {
-                return Err(invalid(&file, "the file has no keys"));
-            }
+        Command::Import { file, format, replace, edit } => {
+            let values = read_values(&file, format)?;
             app.edit(values, pb::ConfigSetRequest { replace, ..Default::default() }, edit).await
         }
         Command::Delete { all: true, change, .. } => app.delete(change.if_version).await,
@@ -91,7 +88,9 @@ impl App {
     ) -> Result<(), Failure> {
         let is_secret =
             |key: &String| secret.iter().any(|keys| keys.is_empty() || keys.contains(key));
-        let entry = |(key, value)| pb::ConfigEntry { secret: is_secret(&key), key, value };
+        // With the mark, a mask is refused by an app that has no such secret.
+        let entry =
+            |(key, value)| pb::ConfigEntry { secret: is_secret(&key) || value == MASK, key, value };
         let entries: Vec<_> = values.into_iter().map(entry).collect();
         // A misspelled name would leave a secret unmasked.
         if !secret.iter().flatten().all(|key| entries.iter().any(|entry| entry.key == *key)) {
@@ -307,6 +306,20 @@ fn read_file(file: &Path) -> Result<Vec<u8>, Failure> {
         return Err(invalid(file, &format!("the limit is {MAX_INPUT_BYTES} bytes")));
     }
     Ok(bytes)
+}
+
+fn read_values(file: &Path, format: Option<FileFormat>) -> Result<Values, Failure> {
+    let bytes = read_file(file)?;
+    let format = match format {
+        Some(FileFormat::Env) => Ok(import::Format::Env),
+        Some(FileFormat::Properties) => Ok(import::Format::Properties),
+        Some(FileFormat::Json) => Ok(import::Format::Json),
+        None => import::Format::of(&file.file_name().unwrap_or_default().to_string_lossy(), &bytes),
+    };
+    match format.and_then(|format| format.parse(&bytes)) {
+        Ok(values) if values.is_empty() => Err(invalid(file, "the file has no keys")),
+        read => read.map_err(|why| invalid(file, &why)),
+    }
 }
 
 fn read_schema(file: &Path) -> Result<String, Failure> {

@@ -1,15 +1,12 @@
 //! The output of `config`: lines and tables for people, or one JSON object for each response.
 
-use std::io::Write as _;
-
 use quorate_client::native as pb;
+use quorate_config::MASK;
 use serde_json::{Value, json};
 
 use crate::columns::table;
 use crate::ctl::quote::quote;
-
-/// What stands for the value of a secret.
-const MASK: &str = "********";
+use crate::out::{self, is_control};
 
 /// Most characters of a value in the history; `diff` shows whole values.
 const BRIEF: usize = 60;
@@ -25,10 +22,6 @@ pub fn text(text: &str) {
 
 /// A user's text for one line of a terminal. Text with control characters, or with spaces at its ends, is quoted.
 fn shown(text: &str) -> String {
-    // The two ranges have the characters that break lines or change the direction of writing.
-    let is_control = |it: char| {
-        it.is_control() || matches!(it, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
     let is_ambiguous = text.is_empty() || text.trim() != text || text.starts_with('"');
     if is_ambiguous || text.contains(is_control) { quote(text.as_bytes()) } else { text.to_owned() }
 }
@@ -156,7 +149,7 @@ impl Printer {
 
     /// Like [`Printer::keys`], for a watch, which must end when its reader has closed the pipe.
     pub fn update(&self, config: &pb::ConfigGetResponse, reveal: bool) -> std::io::Result<()> {
-        std::io::stdout().write_all(self.format_keys(config, reveal).as_bytes())
+        out::send(std::io::stdout().lock(), self.format_keys(config, reveal).as_bytes())
     }
 
     pub fn history(&self, versions: &[pb::ConfigVersion]) {

@@ -11,6 +11,7 @@ use quorate_client::Client;
 use quorate_client::config::ConfigWatcher;
 use quorate_client::native::{ConfigGetRequest, ConfigGetResponse, ConfigWatchRequest};
 use quorate_config::variable_name;
+use quorate_local::signals::{ignored, keep_ignored};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group, test_kill_process_group};
 use rustix::process::{WaitOptions, waitpgid};
 use tokio::process::{Child, Command};
@@ -27,6 +28,9 @@ const ENDING: [Signal; 3] = [Signal::TERM, Signal::INT, Signal::QUIT];
 
 /// The other signals that the program gets.
 const PASSED: [Signal; 3] = [Signal::HUP, Signal::USR1, Signal::USR2];
+
+/// The variables with the caller's password or token, which the program gets only with `--pass-login`.
+const LOGIN: [&str; 3] = ["ETCDCTL_USER", "ETCDCTL_PASSWORD", "ETCDCTL_AUTH_JWT_TOKEN"];
 
 /// The pause before a failed watch or a failed update of the files is tried again.
 const RETRY: Duration = Duration::from_secs(1);
@@ -70,10 +74,8 @@ pub async fn next_despite_failures(watcher: &mut ConfigWatcher) -> ConfigGetResp
     }
 }
 
-/// Writes to the standard error. Unlike `eprintln!`, this does not panic if the reader has gone.
 fn warn(message: &str) {
-    let _ =
-        io::Write::write_all(&mut io::stderr(), format!("quorate config: {message}\n").as_bytes());
+    eprintln!("quorate config: {message}");
 }
 
 async fn follow(mut watcher: ConfigWatcher, updates: watch::Sender<ConfigGetResponse>) {
@@ -84,6 +86,20 @@ async fn follow(mut watcher: ConfigWatcher, updates: watch::Sender<ConfigGetResp
             }
             config => drop(updates.send_replace(config)),
         }
+    }
+}
+
+/// Whether a signal asks the program to end. The program inherits which signals are ignored, and is expected to outlive those.
+fn is_end(signal: Signal) -> bool {
+    ENDING.contains(&signal) && !ignored().contains(&signal)
+}
+
+fn signal_of(reload: Reload) -> Option<Signal> {
+    match reload {
+        Reload::Hup => Some(Signal::HUP),
+        Reload::Usr1 => Some(Signal::USR1),
+        Reload::Usr2 => Some(Signal::USR2),
+        Reload::None => None,
     }
 }
 
@@ -121,7 +137,7 @@ impl Supervisor {
                 biased;
                 status = program.child.wait() => return Ok(status?),
                 Some(signal) = signals.recv() => {
-                    is_ending |= ENDING.contains(&signal);
+                    is_ending |= is_end(signal);
                     program.pass_on(signal);
                     continue;
                 }
@@ -134,13 +150,13 @@ impl Supervisor {
             let version = self.config.version;
             if let Some(reload) = self.flags.signal {
                 warn(&format!("version {version}: the files are replaced"));
-                program.reload(reload);
+                signal_of(reload).into_iter().for_each(|signal| program.pass_on(signal));
                 continue;
             }
             warn(&format!("version {version}: restarting the program"));
             let status = program.stop(self.flags.grace).await?;
             // A signal that arrived during the stop was meant for the old process.
-            if std::iter::from_fn(|| signals.try_recv().ok()).any(|it| ENDING.contains(&it)) {
+            if std::iter::from_fn(|| signals.try_recv().ok()).any(is_end) {
                 return Ok(status);
             }
             self.adopt(updates.borrow_and_update().clone());
@@ -172,6 +188,10 @@ impl Supervisor {
     fn start(&self) -> Result<Program, Failure> {
         let words = &self.flags.command;
         let mut command = Command::new(&words[0]);
+        for name in LOGIN.iter().filter(|_| !self.flags.pass_login) {
+            command.env_remove(name);
+        }
+        keep_ignored(&mut command, self.flags.signal.and_then(signal_of));
         command
             .args(&words[1..])
             .envs(self.config.entries.iter().map(|entry| (variable_name(&entry.key), &entry.value)))
@@ -220,15 +240,6 @@ impl Program {
             Signal::INT | Signal::QUIT if has_keyboard => {}
             _ if ENDING.contains(&signal) => self.signal_all(signal),
             _ => drop(kill_process(self.id, signal)),
-        }
-    }
-
-    fn reload(&self, reload: Reload) {
-        match reload {
-            Reload::Hup => self.pass_on(Signal::HUP),
-            Reload::Usr1 => self.pass_on(Signal::USR1),
-            Reload::Usr2 => self.pass_on(Signal::USR2),
-            Reload::None => {}
         }
     }
 

@@ -24,7 +24,7 @@ impl Progress {
     pub fn say(&mut self, line: &str) {
         if self.is_terminal {
             self.is_shown = true;
-            eprint!("\r\x1b[K{line}");
+            crate::out::replace_line(line);
         }
     }
 
@@ -37,18 +37,22 @@ impl Progress {
         self.next = now + PAUSE;
         self.is_shown = true;
         if all <= done {
-            eprint!("\r\x1b[K{what} {}", format_size(done));
+            crate::out::replace_line(&format!("{what} {}", format_size(done)));
             return;
         }
         let percent = done.saturating_mul(100) / all;
-        eprint!("\r\x1b[K{what} {} of {} ({percent}%)", format_size(done), format_size(all));
+        crate::out::replace_line(&format!(
+            "{what} {} of {} ({percent}%)",
+            format_size(done),
+            format_size(all)
+        ));
     }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
         if self.is_shown {
-            eprint!("\r\x1b[K");
+            crate::out::replace_line("");
         }
     }
 }

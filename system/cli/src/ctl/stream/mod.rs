@@ -17,7 +17,7 @@ use quorate_client::streams::{StreamError, Streams};
 use super::failure::{ERROR, Failure, LOST_RACE};
 use super::global::Global;
 use super::json::Object;
-use super::output::{Format, Output};
+use super::output::Output;
 use super::units::parse_duration;
 
 /// The commands below `stream`.
@@ -227,9 +227,6 @@ impl From<StreamError> for Failure {
 /// Runs a command below `stream`.
 pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     let (mut output, streams) = (global.output()?, global.client()?.streams());
-    if matches!(output.format, Format::Fields | Format::Protobuf) {
-        return Err(output.unsupported());
-    }
     match command {
         Command::Append(arguments) => append(arguments, &streams, &mut output).await?,
         Command::Read(arguments) => read(arguments, &streams, &mut output).await?,

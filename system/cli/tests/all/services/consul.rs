@@ -12,19 +12,19 @@ use crate::support::api::{AuthUserChangePasswordRequest, AuthUserRevokeRoleReque
 use crate::support::http::{self, Answer};
 use crate::support::*;
 
-const LISTEN: &str = "--listen-consul-urls=http://127.0.0.1:0";
+pub const LISTEN: &str = "--listen-consul-urls=http://127.0.0.1:0";
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// A client of one member.
 #[derive(Clone)]
-struct Consul {
+pub struct Consul {
     url: String,
     metrics: String,
     headers: Vec<(&'static str, String)>,
 }
 
 impl Consul {
-    fn of(cluster: &Cluster, member: usize) -> Consul {
+    pub fn of(cluster: &Cluster, member: usize) -> Consul {
         let log = cluster.log(member);
         let (_, after) = log.rsplit_once("(--listen-consul-urls): the system chose ").unwrap();
         let address = after.split(|c: char| !c.is_ascii_digit() && !".:".contains(c)).next();
@@ -38,19 +38,19 @@ impl Consul {
     }
 
     /// Sends a request such as `PUT kv/a`.
-    async fn send(&self, line: &str, body: &str) -> Answer {
+    pub async fn send(&self, line: &str, body: &str) -> Answer {
         let ((method, path), length) = (line.split_once(' ').unwrap(), body.len().to_string());
         let mut headers = vec![("Content-Length", length.as_str())];
         headers.extend(self.headers.iter().map(|(name, value)| (*name, value.as_str())));
         http::send(&self.url, method, &format!("/v1/{path}"), &headers, body).await
     }
 
-    async fn get(&self, path: &str) -> Answer {
+    pub async fn get(&self, path: &str) -> Answer {
         self.send(&format!("GET {path}"), "").await
     }
 
     /// Sends a request that must succeed, and returns the body of the response.
-    async fn ok(&self, line: &str, body: impl ToString) -> String {
+    pub async fn ok(&self, line: &str, body: impl ToString) -> String {
         let answer = self.send(line, &body.to_string()).await;
         assert_eq!(answer.status, 200, "{line}: {answer:?}");
         answer.body

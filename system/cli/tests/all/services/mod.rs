@@ -5,7 +5,7 @@ pub mod consul;
 pub mod discovery;
 pub mod dns;
 pub mod ids;
-mod mock;
+pub mod mock;
 mod restore;
 pub mod shell;
 pub mod streams;

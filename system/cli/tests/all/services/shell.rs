@@ -64,7 +64,7 @@ impl Shell {
 }
 
 /// A command in the background, which is killed on drop.
-pub struct Background(Child);
+pub struct Background(pub Child);
 
 impl Background {
     pub fn signal(&self, signal: Signal) {

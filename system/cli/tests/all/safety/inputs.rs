@@ -1,1 +1,0 @@
-//! Files, schemas, flags and fields that must be read right or refused.
