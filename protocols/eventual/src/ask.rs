@@ -5,7 +5,7 @@ use crate::{Answer, NodeId, Operation, Page, Value};
 use bytes::Bytes;
 use quorate_causal::{Access, Dependencies, Session};
 use quorate_clock::{Dot, VectorClock};
-use quorate_quorum::{Key, KeyState, Refusal, Usage};
+use quorate_quorum::{Key, KeyState, Refusal, Update, Usage};
 use std::time::Duration;
 
 /// A question about a key, or an operation on it. R and W may be [`MAJORITY`](quorate_ring::Owners::MAJORITY).
@@ -84,6 +84,11 @@ impl Ask {
     /// True for a change that may take further space. Deletions and changes of an expiry take none.
     pub fn may_grow(&self) -> bool {
         self.operation().is_some_and(crate::replica::may_grow)
+    }
+
+    /// True for an operation on a plain key of an eventual keyspace that the first owner of the key performs.
+    pub(crate) fn has_one_order(&self) -> bool {
+        matches!(self, Ask::Update { operation, .. } if Value::has_one_order(operation))
     }
 
     /// True for a change that takes effect once, however many replicas get it.

@@ -13,6 +13,11 @@ impl Update for Value {
     type Operation = Operation;
     type Answer = Answer;
 
+    /// All operations whose result or answer depends on what the key had.
+    fn has_one_order(operation: &Operation) -> bool {
+        !operation.unruled().is_blind() && !mutant!(EVENTUAL_732_ANY_OWNER_UPDATES)
+    }
+
     /// All versions of a key expire together. Otherwise the older ones would reappear.
     fn share_with(&self, older: &Value) -> Option<Value> {
         let shared =

@@ -42,6 +42,22 @@
 //! 6. *An operation on a key that is absent here may still write.* Another replica may have a value that this one has not received. So `DEL` always leaves
 //!    a tombstone, and `SADD` of a known member adds it again.
 //!
+//! # One order
+//!
+//! The table applies to replicas that cannot reach each other. Otherwise all operations whose result or answer depends on the value of a plain key have
+//! one order. These are all but [`Operation::Put`] without a condition, an old value or a kept expiry.
+//!
+//! 1. *The first owner performs them.* The layout gives the owners of each partition an order. Every node passes such an operation to the first owner that
+//!    answers a probe. So each side of a partition has a first owner of its own, and refuses nothing.
+//! 2. *An operation is sent once.* If its owner fails meanwhile, its outcome is unknown.
+//! 3. *An operation is never written again above a later one*, which may have built on it.
+//! 4. *After a change of the layout, an owner waits* until the former owners have answered under the new layout, for a second at most.
+//!
+//! # Time
+//!
+//! The time of day may step ([`Node::set_origin`]). A write gets a higher stamp than the versions that it finds, however far ahead they are. The ids of
+//! serial operations begin anew when the clock has gone back. Timeouts, and the wait before a serial key is erased, use [`Instant`](quorate_base::Instant).
+//!
 //! # Moves
 //!
 //! A `Layout` of `quorate-ring` names the owners of each partition of the keys. One authority, the catalogue, numbers the layouts with *epochs*.
@@ -113,6 +129,7 @@ pub mod mutants;
 mod node;
 mod operation;
 mod page;
+mod probes;
 mod replica;
 mod router;
 mod serial;

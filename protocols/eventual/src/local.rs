@@ -8,6 +8,7 @@ use quorate_engine::Engine;
 use quorate_quorum::Usage;
 use quorate_ring::Layout;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// The keys that a [`Node`] stores. [`Replica`] documents the methods.
 pub(crate) enum Local<E: Engine> {
@@ -56,6 +57,13 @@ impl<E: Engine> Local<E> {
 
     pub fn adopt(&mut self, layout: &Layout, now: Instant, out: &mut Out<Node<E>>) {
         either!(self, replica => replica.adopt(layout, now, out));
+    }
+
+    pub fn set_origin(&mut self, origin: Duration, cautious: Duration, now: Instant) {
+        match self {
+            Local::Eventual(replica) => replica.set_origin(origin, cautious, now),
+            Local::Causal(replica) => replica.set_origin(origin, cautious),
+        }
     }
 
     /// A causal replica waits for no peer, so it needs no suspects.

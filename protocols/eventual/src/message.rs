@@ -143,7 +143,7 @@ pub enum Event {
         /// The time since the first of them was made, by the clocks of both members.
         lag: Duration,
     },
-    /// The clock of a node is too far ahead. An eventual replica ignores its writes. A causal replica applies them, and they win over concurrent ones.
+    /// A node has sent a write whose time is too far ahead. The replica applies it, and it wins over concurrent ones.
     WrongClock {
         /// That node.
         from: NodeId,

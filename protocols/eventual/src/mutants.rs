@@ -68,6 +68,8 @@ pub mod moves {
             "A next owner takes an old version from one current owner, and ignores the tombstone of another.";
         EVENTUAL_731_COLLECTION_DURING_MOVE = 731, "resurrected keys", "deleted-keys-stay-deleted",
             "A tombstone is collected while a page with the old version is on its way.";
+        EVENTUAL_732_ANY_OWNER_UPDATES = 732, "two winners", "one-order",
+            "Each owner performs the increments of its own clients, so two clients get the same number.";
     }
 }
 

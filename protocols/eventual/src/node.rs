@@ -14,6 +14,7 @@ use quorate_engine::{Engine, EngineError};
 use quorate_quorum::{KeyRange, Refusal, Usage};
 use quorate_ring::Layout;
 use quorate_snapshot::cut::Pins;
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
@@ -47,6 +48,8 @@ pub struct Node<E: Engine> {
     layout_pauses: BTreeMap<NodeId, Instant>,
     /// The epoch and the state at each cut; `None` if the node had no complete replica then.
     pins: Pins<Option<(u64, E::View)>>,
+    /// The arguments of [`Node::set_origin`], until the next step.
+    origins: Cell<Option<(Duration, Duration)>>,
 }
 
 impl<E: Engine> fmt::Debug for Node<E> {
@@ -71,7 +74,16 @@ impl<E: Engine> Node<E> {
             last_id: ROUTED,
             layout_pauses: BTreeMap::new(),
             pins: Pins::new(0),
+            origins: Cell::new(None),
         }
+    }
+
+    /// Gives the time of day at `Instant(0)`, from the next input on. A host whose clock may step calls this before each turn.
+    ///
+    /// `cautious` is the same without recent steps forward. The replica frees the space of expired and deleted keys by that time, so a step that is soon
+    /// taken back removes nothing.
+    pub fn set_origin(&self, origin: Duration, cautious: Duration) {
+        self.origins.set(Some((origin, cautious)));
     }
 
     /// This node as one of the causal keyspace with this id. It must not have a replica yet.
@@ -152,6 +164,9 @@ impl<E: Engine> Node<E> {
 
     fn adopt(&mut self, layout: Layout, now: Instant, out: &mut Out<Self>) {
         if layout.epoch > self.layout.epoch {
+            let mut former = self.layout.nodes();
+            former.remove(&self.id);
+            self.router.probes.layout_changed(former, now);
             self.layout = layout;
             self.layout_pauses.clear();
             self.early.clear();
@@ -169,7 +184,8 @@ impl<E: Engine> Node<E> {
                     Some(replica)
                         if !owners.is_moving()
                             && owners.next.contains(&self.id)
-                            && replica.takes_writes() =>
+                            && replica.takes_writes()
+                            && (self.causal.is_some() || !question.ask.has_one_order()) =>
                     {
                         replica.ask(question, self.limits, now, out);
                     }
@@ -216,7 +232,7 @@ impl<E: Engine> Node<E> {
             {
                 replica.merge_page(id, page, now, out);
             }
-            (Body::Told { id, told }, _) => self.answer(self.id, id, told, now, out),
+            (Body::Told { id, told }, _) => self.told((from, is_current), id, told, now, out),
             (Body::Ask(question), _) if is_current => self.serve(from, question, now, out),
             (Body::Ask(question), _) => self.answer(from, question.id, Told::Moved, now, out),
             (Body::Plain(_) | Body::Serial(_) | Body::Causal(_), _)
@@ -239,13 +255,39 @@ impl<E: Engine> Node<E> {
         }
     }
 
+    /// Handles the answer of another node, which has the same layout or not.
+    fn told(
+        &mut self,
+        (from, is_current): (NodeId, bool),
+        id: u64,
+        told: Told,
+        now: Instant,
+        out: &mut Out<Self>,
+    ) {
+        if is_current {
+            self.router.probes.has_layout(from);
+        }
+        self.router.probed(from, id, &told, now);
+        let reads_one = self.router.reads_one_replica(id);
+        let Some((id, told)) = self.router.answered(id, told, now) else { return };
+        match &mut self.replica {
+            // The client's next read may ask this replica alone. The result has arrived before the answer, and shows once it is durable.
+            Some(Local::Eventual(replica)) if reads_one => {
+                replica.tell_after(out.last_ticket(), id, told, now);
+            }
+            _ => out.event(Event::Told { id, told }),
+        }
+    }
+
     /// Gives the replica a question that this node or a peer has routed to it.
     fn serve(&mut self, from: NodeId, question: Question, now: Instant, out: &mut Out<Self>) {
         if let Ask::PageAtCut { cut, end, is_serial } = question.ask {
             let told = self.page_at(cut, &KeyRange { start: question.key, end }, is_serial);
             return self.answer(from, question.id, told, now, out);
         }
-        let Some(replica) = &mut self.replica else {
+        let Router { probes, suspects, .. } = &mut self.router;
+        let must_wait = question.ask.has_one_order() && probes.awaits_former_owners(suspects, now);
+        let Some(replica) = self.replica.as_mut().filter(|_| !must_wait) else {
             return self.answer(from, question.id, Told::Moved, now, out);
         };
         self.last_id += 1;
@@ -298,6 +340,12 @@ impl<E: Engine> Protocol for Node<E> {
     type Event = Event;
 
     fn step(&mut self, now: Instant, input: Input<Self>, out: &mut Out<Self>) {
+        if let Some((origin, cautious)) = self.origins.take() {
+            self.router.origin = origin;
+            if let Some(replica) = &mut self.replica {
+                replica.set_origin(origin, cautious, now);
+            }
+        }
         if std::mem::take(&mut self.is_starting)
             && let Some(replica) = &mut self.replica
         {

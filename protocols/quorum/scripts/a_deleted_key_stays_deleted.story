@@ -67,6 +67,7 @@ n2 ← n1 Bury { token: #4, key: b"k", stamp: 0ns+2@n7773, replica: true }
 n2 → n1 Buried { token: #4 }
 n3 ← n1 Bury { token: #4, key: b"k", stamp: 0ns+2@n7773, replica: true }
 n3 writes #1 State(b"k", deleted at 0ns+2@n7773)
+n3 writes #2 Floor(0ns+2@n7773)
 n3 → n1 Buried { token: #4 }
 n4 ← n1 Bury { token: #4, key: b"k", stamp: 0ns+2@n7773, replica: false }
 n4 → n1 Buried { token: #4 }
@@ -92,7 +93,7 @@ n1 Finished { id: 4, outcome: Collected }
 n2 ← n1 Forget { key: b"k", stamp: 0ns+2@n7773 }
 n2 writes #4 Collected(b"k")
 n3 ← n1 Forget { key: b"k", stamp: 0ns+2@n7773 }
-n3 writes #2 Collected(b"k")
+n3 writes #3 Collected(b"k")
 as expected
 as expected
 as expected

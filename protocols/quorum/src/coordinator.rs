@@ -20,6 +20,17 @@ pub(crate) enum Purpose<A> {
     Expire,
 }
 
+/// What a write knows of the writes before it. See [`Update::has_one_order`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Order {
+    /// Nothing.
+    None,
+    /// It has seen all earlier operations of this node.
+    Local,
+    /// It has also seen all writes that a majority had acknowledged.
+    Majority,
+}
+
 /// A write under way.
 #[derive(Clone, Debug)]
 pub(crate) struct Writing<V: Update> {
@@ -28,7 +39,8 @@ pub(crate) struct Writing<V: Update> {
     pub(crate) state: KeyState<V>,
     purpose: Purpose<V::Answer>,
     /// It replaces what was there before, so its stamp must become the highest one.
-    replaces: bool,
+    pub(crate) replaces: bool,
+    pub(crate) order: Order,
     pub(crate) place: Place,
     /// The number of replicas that must have the version.
     needed: usize,
@@ -58,6 +70,7 @@ impl<V: Update> Writing<V> {
             state,
             purpose,
             replaces,
+            order: Order::None,
             place,
             needed,
             merged_here: None,
@@ -135,6 +148,11 @@ impl<V: Update> Reading<V> {
         self.is_open && self.key == *key
     }
 
+    /// True if an operation follows that [has one order](Update::has_one_order).
+    pub(crate) fn is_ordered(&self) -> bool {
+        matches!(&self.goal, Goal::Update(operation, _) if V::has_one_order(operation))
+    }
+
     /// All answers merged.
     fn newest(&self) -> Option<KeyState<V>> {
         let mut states = self.found.iter().filter_map(|(_, state)| state.as_ref());
@@ -175,8 +193,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         now: Instant,
         out: &mut Out<Self>,
     ) {
-        let (time, deadline) = (self.time_of_day(now), self.deadline(now));
-        let stamp = match self.clock().tick(time) {
+        let deadline = self.deadline(now);
+        let stamp = match self.stamp_above(HybridStamp::default(), now) {
             Ok(stamp) => stamp,
             Err(error) => return Self::refuse(id, Refusal::Clock(error), out),
         };
@@ -194,6 +212,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         (id, key): (u64, Key),
         operation: &V::Operation,
         (place, acks): (Place, usize),
+        seen: Order,
         now: Instant,
         out: &mut Out<Self>,
     ) {
@@ -202,7 +221,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         // Above everything that this replica has of the key, or had before it was deleted.
         let floor = self.replica.floor();
         let last = known.as_ref().map_or(floor, |known| floor.max(known.newest()));
-        let stamp = match self.clock().receive(last, time) {
+        let stamp = match self.stamp_above(last, now) {
             Ok(stamp) => stamp,
             Err(error) => return Self::refuse(id, Refusal::Clock(error), out),
         };
@@ -223,7 +242,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let merged = self.replica.merge_into(key.clone(), (known_since, known), &state, out);
         let what = (state, Purpose::Update(answer), replaces);
         let writing = Writing::new(id, key, what, place, acks, deadline);
-        self.begin_write(Writing { merged_here: Some(merged), is_local, ..writing }, out);
+        let order = if V::has_one_order(operation) { seen } else { Order::None };
+        self.begin_write(Writing { merged_here: Some(merged), is_local, order, ..writing }, out);
     }
 
     /// Writes the deletion of an expired value. Nobody waits for it.
@@ -252,7 +272,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         self.store_everywhere(token, out);
     }
 
-    fn store_everywhere(&mut self, token: Token, out: &mut Out<Self>) {
+    pub(crate) fn store_everywhere(&mut self, token: Token, out: &mut Out<Self>) {
         let Some(writing) = self.writes.get_mut(&token) else { return };
         let merged_here = writing.merged_here.take();
         let is_new = writing.replaces;
@@ -293,7 +313,13 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         if !writing.place.replicas.contains(&from) || stamp < writing.state.newest() {
             return; // a stranger, or an answer to the stamp before this one
         }
-        if stamp > writing.state.newest() && self.write_above(token, stamp, now, out) {
+        // What an ordered operation has not seen comes after it, and must stay.
+        let is_later = match writing.order {
+            Order::None => false,
+            Order::Local => stamp.node == self.run,
+            Order::Majority => true,
+        };
+        if stamp > writing.state.newest() && !is_later && self.write_above(token, stamp, now, out) {
             return;
         }
         let Some(writing) = self.writes.get_mut(&token) else { return };
@@ -309,60 +335,6 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         if is_over && let Some(writing) = self.writes.remove(&token) {
             self.leave_hints(&writing, out);
         }
-    }
-
-    /// A replica does not know whether the state was deleted.
-    pub(crate) fn doubted(
-        &mut self,
-        from: NodeId,
-        token: Token,
-        floor: HybridStamp,
-        voucher: Token,
-        now: Instant,
-        out: &mut Out<Self>,
-    ) {
-        self.vouchers.insert(from, voucher);
-        let Some(writing) = self.writes.get(&token) else {
-            return self.vouch(from, token, voucher, out);
-        };
-        let (key, state) = (writing.key.clone(), writing.state.clone());
-        // A write that is in the memory of this node only has nobody to vouch for it.
-        if writing.replaces && (state.newest() > floor || self.write_above(token, floor, now, out))
-        {
-            return;
-        }
-        if self.replica.includes(&key, &state) {
-            let voucher = Some(voucher);
-            self.send(Ticket(0), from, Message::Store { token, key, state, voucher }, out);
-        }
-    }
-
-    /// A replica has a higher stamp than a client's write. The stamp may come from a fast clock and belong to an older write, which would win
-    /// against this one. So the write starts again above it. False if that is not necessary: the client has its answer, or replaces nothing.
-    fn write_above(
-        &mut self,
-        token: Token,
-        stamp: HybridStamp,
-        now: Instant,
-        out: &mut Out<Self>,
-    ) -> bool {
-        let time = self.time_of_day(now);
-        let writing = &self.writes[&token];
-        if !writing.is_open || !writing.replaces {
-            return false;
-        }
-        if mutant!(QUORUM_601_OLDER_STAMP_IS_ACKNOWLEDGED) {
-            return false;
-        }
-        // Without a stamp the write ends at its deadline, as unknown: some replicas may have it.
-        if let Ok(above) = self.clock().receive(stamp, time)
-            && let Some(writing) = self.writes.get_mut(&token)
-        {
-            writing.state.restamp(above);
-            writing.has.clear();
-            self.store_everywhere(token, out);
-        }
-        true
     }
 
     pub(crate) fn read(&mut self, mut reading: Reading<V>, out: &mut Out<Self>) {
@@ -422,12 +394,15 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         };
         let owners = place.owners(self.layout.as_ref(), &key);
         let is_settled = owners.is_quorum(needed, |node| has.contains(&node));
+        let has_answered = |node| reading.found.iter().any(|(from, _)| *from == node);
+        let is_majority = owners.is_quorum(Owners::MAJORITY, has_answered);
         match (goal, newest) {
             (Goal::Update(operation, acks), newest) => {
                 if let Some(newest) = newest {
                     self.replica.merge(key.clone(), &newest, out);
                 }
-                self.update((id, key), &operation, (place, acks), now, out);
+                let seen = if is_majority { Order::Majority } else { Order::Local };
+                self.update((id, key), &operation, (place, acks), seen, now, out);
             }
             (Goal::Settle, Some(state)) if !is_settled => {
                 let what = (state, Purpose::Settle, false);

@@ -64,7 +64,8 @@
 //! - *Siblings.* Of two writes at the same time one is lost. `DottedVersionVector` of `quorate-clock` keeps both.
 //! - *One round for two writers.* Writers of the same key may each see the other's stamp and write again.
 //! - *Parts of a value.* An update writes and sends the whole value.
-//! - *Strangers and wrong nodes.* The host authenticates senders. Stamps far in the future are ignored ([`Event::WrongClock`]).
+//! - *Strangers and wrong nodes.* The host authenticates senders. Stamps far in the future are ignored ([`Event::WrongClock`]), unless the host
+//!   allows for clocks that step ([`Node::with_stepping_clock`]).
 //!
 //! # Example
 //!
@@ -109,6 +110,7 @@ mod moves;
 pub mod mutants;
 mod node;
 mod replica;
+mod stamps;
 mod storage;
 mod tombstones;
 mod tree;

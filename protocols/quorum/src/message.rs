@@ -239,7 +239,8 @@ pub enum Event<V: Update> {
         /// The key.
         key: Key,
     },
-    /// A message had a stamp that is further in the future than clocks may differ. It was ignored.
+    /// A message had a stamp that is further in the future than clocks may differ. It was ignored, unless the node
+    /// [has a stepping clock](crate::Node::with_stepping_clock).
     WrongClock {
         /// The sender.
         from: NodeId,

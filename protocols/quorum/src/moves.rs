@@ -51,7 +51,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             reading.place = Place::in_layout(layout, &reading.key);
             reading.found.clear();
             // Collections wait for the reads of replicas only.
-            if reading.place.replicas.contains(&self.config.id) {
+            if reading.place.replicas.contains(&self.config.id) && !reading.is_ordered() {
                 self.read(*reading, out);
             } else {
                 Self::refuse(reading.id, Refusal::NoReplica(reading.place.replicas), out);

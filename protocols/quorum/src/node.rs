@@ -1,6 +1,6 @@
 //! One node: coordinator, replica and keeper of hints at the same time. Each job has its own file.
 
-use crate::coordinator::{Goal, Reading, Writing, refusal};
+use crate::coordinator::{Goal, Order, Reading, Writing, refusal};
 use crate::hints::Hints;
 use crate::merkle::Session;
 use crate::message::{Event, Key, KeyRange, Message, Refusal, Request, Token, Write};
@@ -68,8 +68,10 @@ const COUNTED_AT_ONCE: usize = 4_096;
 #[derive(Clone, Debug)]
 pub struct Node<V: Update, S = Memory<V>> {
     pub(crate) config: Config,
-    run: NodeId,
-    clock: HybridClock,
+    pub(crate) run: NodeId,
+    pub(crate) clock: HybridClock,
+    /// See [`Node::with_stepping_clock`].
+    pub(crate) clock_may_step: bool,
     tokens: u64,
     durable: Ticket,
     /// Messages of this node to itself.
@@ -131,6 +133,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let mut node = Node {
             run,
             clock: HybridClock::new(run, config.max_drift),
+            clock_may_step: false,
             tokens: 0,
             durable: Ticket(0),
             own: VecDeque::new(),
@@ -223,10 +226,6 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         now + self.config.timeout.max(Duration::from_millis(1))
     }
 
-    pub(crate) fn clock(&mut self) -> &mut HybridClock {
-        &mut self.clock
-    }
-
     pub(crate) fn token(&mut self) -> Token {
         self.tokens += 1;
         Token { run: self.run, number: self.tokens }
@@ -266,7 +265,8 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
                 if refusal(&place, answers).is_none()
                     && owners.is_quorum(answers, |node| node == self.config.id)
                 {
-                    return self.update((id, key), &operation, (place, acks), now, out);
+                    let seen = Order::Local;
+                    return self.update((id, key), &operation, (place, acks), seen, now, out);
                 }
                 let goal = Goal::Update(operation, acks);
                 self.read(Reading::new(id, key, place, answers, goal, self.deadline(now)), out);
@@ -286,7 +286,10 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         let newest = message.newest().map_or(Duration::ZERO, |stamp| stamp.wall);
         if newest > latest {
             let ahead = newest - self.time_of_day(now);
-            return out.event(Event::WrongClock { from, ahead });
+            out.event(Event::WrongClock { from, ahead });
+            if !self.clock_may_step {
+                return;
+            }
         }
         match message {
             Message::Store { token, key, state, voucher } => {

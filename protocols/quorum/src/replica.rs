@@ -61,14 +61,16 @@ pub(crate) struct Replica<V, S> {
     tree: Tree,
     /// The keys that the tree has counted.
     pub(crate) usage: Usage,
-    /// A key that the replica does not have may have been deleted up to this stamp.
-    floor: HybridStamp,
+    /// The newest tombstone that was collected.
+    collected: HybridStamp,
+    /// The time of day when the node started.
+    started: HybridStamp,
     /// Changes whenever a tombstone goes, and with each start. A sender that names the current one has the state still.
     voucher: Token,
 }
 
 impl<V: Update, S: Storage<V>> Replica<V, S> {
-    pub(crate) fn new(storage: S, floor: HybridStamp, voucher: Token) -> Replica<V, S> {
+    pub(crate) fn new(storage: S, started: HybridStamp, voucher: Token) -> Replica<V, S> {
         let (pending, changed) = (VecDeque::new(), BTreeMap::new());
         Replica {
             storage,
@@ -76,7 +78,8 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
             changed,
             tree: Tree::default(),
             usage: Usage::default(),
-            floor,
+            collected: HybridStamp::default(),
+            started,
             voucher,
         }
     }
@@ -84,7 +87,7 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
     /// Applies a write of the journal, which is durable, unless the storage has it already.
     pub(crate) fn restore(&mut self, write: &Write<V>, is_stored: bool) {
         if let Write::Floor(floor) = write {
-            self.floor = self.floor.max(*floor);
+            self.collected = self.collected.max(*floor);
         }
         if !is_stored {
             self.storage.apply(write);
@@ -100,8 +103,14 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         &self.storage
     }
 
+    /// A key that the replica does not have may have been deleted up to this stamp.
     pub(crate) fn floor(&self) -> HybridStamp {
-        self.floor
+        self.collected.max(self.started)
+    }
+
+    /// Corrects the time of the start, if the clock was fast then.
+    pub(crate) fn started_before(&mut self, time: std::time::Duration) {
+        self.started.wall = self.started.wall.min(time);
     }
 
     pub(crate) fn voucher(&self) -> Token {
@@ -231,7 +240,7 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
             return Some((merged.newest(), ticket));
         }
         let has_older = known.as_ref().is_some_and(|known| known.oldest() <= state.oldest());
-        let is_old = state.oldest() <= self.floor && !has_older;
+        let is_old = state.oldest() <= self.floor() && !has_older;
         if is_old && !mutant!(QUORUM_606_LATE_MESSAGE_REVIVES) {
             let any = mutant!(QUORUM_611_OLD_VOUCHER_COUNTS) && voucher.is_some();
             if voucher != Some(self.voucher) && !any {
@@ -248,8 +257,8 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
 
     /// From now on, no version up to this stamp is stored without doubt.
     pub(crate) fn raise_floor(&mut self, stamp: HybridStamp, out: &mut Out<Node<V, S>>) {
-        if stamp > self.floor {
-            self.floor = stamp;
+        if stamp > self.collected {
+            self.collected = stamp;
             self.write(Write::Floor(stamp), out);
         }
     }

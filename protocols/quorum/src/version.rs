@@ -88,6 +88,11 @@ pub trait Update: Merge {
         operation: &Self::Operation,
         by: &Author,
     ) -> (Updated<Self>, Self::Answer);
+    /// True if the host gives all such operations on a key to one replica, so that each builds on the one before. Such an operation is never written
+    /// again above a later one. If it has not been performed when the layout changes, it is refused, because another replica may be responsible then.
+    fn has_one_order(_operation: &Self::Operation) -> bool {
+        false
+    }
     /// The part of this addition that an older, concurrently created version must get as well: a new expiry, for instance.
     fn share_with(&self, _older: &Self) -> Option<Self> {
         None

@@ -75,6 +75,7 @@ mod unsynced;
 mod watch_index;
 
 pub use audit::AuditCheckpoint;
+pub use clock::{cautious_time_of_day, time_of_day};
 pub use compare::Comparison;
 pub use cut::HeldCut;
 pub use descriptors::Descriptors;

@@ -4,7 +4,9 @@ use super::ORIGIN;
 use crate::serial::put;
 use bytes::Bytes;
 use quorate_base::Dice;
-use quorate_eventual::{Ask, Operation, Question, SerialAnswer, SerialOperation, Told, Value};
+use quorate_eventual::{
+    Answer, Ask, Operation, Question, SerialAnswer, SerialOperation, Told, Value,
+};
 use quorate_ring::{Owners, hashed};
 use quorate_sim::oracles::Violation;
 use std::collections::BTreeMap;
@@ -34,6 +36,8 @@ pub struct Key {
     begun: u32,
     acknowledged: u64,
     refused: u64,
+    /// The sums that additions were told.
+    sums: Vec<i64>,
 }
 
 impl Key {
@@ -79,6 +83,16 @@ impl Key {
         Ok(())
     }
 
+    /// Checks that the additions have one order: of two sums, one includes the other.
+    fn check_order(&mut self, sum: i64) -> Result<(), Violation> {
+        let has_order = |other: &i64| *other != sum && sum & other == sum.min(*other);
+        if !self.sums.iter().all(has_order) {
+            return Err(Violation::new("one-order", format!("{self:?} has told the sum {sum}")));
+        }
+        self.sums.push(sum);
+        Ok(())
+    }
+
     /// Checks the value that a replica has at the end.
     pub fn check_final(&self, value: Option<&Value>) -> Result<(), Violation> {
         self.check(value, self.acknowledged, "acknowledged-writes-survive")
@@ -99,13 +113,16 @@ pub struct Clients {
     pub keys: Vec<Key>,
     /// R and W are majorities. Otherwise both are 1, and reads of plain keys may be old.
     pub uses_majorities: bool,
+    /// The run has no faults, so all owners can reach each other.
+    is_calm: bool,
     open: BTreeMap<u64, (usize, Open)>,
     last_id: u64,
 }
 
 impl Clients {
-    pub fn new(uses_majorities: bool) -> Clients {
-        Clients { keys: Vec::new(), uses_majorities, open: BTreeMap::new(), last_id: FIRST_ID }
+    pub fn new(uses_majorities: bool, is_calm: bool) -> Clients {
+        let (keys, open) = (Vec::new(), BTreeMap::new());
+        Clients { keys, uses_majorities, is_calm, open, last_id: FIRST_ID }
     }
 
     /// A new key, a recent one, or any.
@@ -117,7 +134,14 @@ impl Clients {
         }
         let used_as = [Use::Counter, Use::Plain, Use::Plain, Use::Serial][dice.below(4) as usize];
         let name = hashed(format!("k{count}").as_bytes()).into();
-        self.keys.push(Key { name, used_as, begun: 0, acknowledged: 0, refused: 0 });
+        self.keys.push(Key {
+            name,
+            used_as,
+            begun: 0,
+            acknowledged: 0,
+            refused: 0,
+            sums: Vec::new(),
+        });
         count as usize
     }
 
@@ -172,6 +196,12 @@ impl Clients {
             }
             (Open::Read(required), Told::Serial(SerialAnswer::Value(value))) => {
                 key.check(value.as_ref(), required, "linearizable")?;
+            }
+            (Open::Write(n), Told::Answer(Answer::Number(sum)))
+                if self.is_calm && self.uses_majorities =>
+            {
+                key.acknowledged |= 1 << n;
+                key.check_order(*sum)?;
             }
             (Open::Write(n), Told::Answer(_) | Told::Serial(SerialAnswer::Answer(_))) => {
                 key.acknowledged |= 1 << n

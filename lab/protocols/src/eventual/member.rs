@@ -8,6 +8,7 @@ use quorate_node::GroupId;
 use quorate_node::catalogue::{Follower, RunningGroup, Step};
 use quorate_store::{KeyspaceChange, Keyspaces, Layout, MemEngine};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The group of the keyspace.
 pub const GROUP: GroupId = GroupId(1);
@@ -20,6 +21,8 @@ pub enum MemberRequest {
     Catalogue(Arc<Keyspaces>),
     /// A question that has arrived for the first time.
     Deliver(NodeId, Message),
+    /// The time of day steps: this is its new value at `Instant(0)`.
+    Origin(Duration),
 }
 
 /// What a member gives to the simulation.
@@ -40,24 +43,39 @@ pub struct Member {
     /// The write that removes the journal.
     removal: Option<Ticket>,
     dice: Dice,
+    /// The time of day at `Instant(0)`.
+    origin: Duration,
 }
 
 impl Member {
     /// Starts a member that knows only the first layout, besides what its journal has. The keyspace is causal if it has an id for tokens.
     pub fn start(
         id: NodeId,
+        keyspace: (Layout, Option<u64>),
+        journal: &[Bytes],
+        dice: Dice,
+        now: Instant,
+    ) -> Member {
+        Member::start_at(ORIGIN, id, keyspace, journal, dice, now)
+    }
+
+    /// The same with this time of day at `Instant(0)`.
+    pub fn start_at(
+        origin: Duration,
+        id: NodeId,
         (first, causal): (Layout, Option<u64>),
         journal: &[Bytes],
         mut dice: Dice,
         now: Instant,
     ) -> Member {
-        let node = Node::new(id, NodeId(dice.next_u64()), ORIGIN, first);
+        let node = Node::new(id, NodeId(dice.next_u64()), origin, first);
         let node = match causal {
             Some(keyspace) => node.of_causal_keyspace(keyspace),
             None => node,
         };
         let follower = Follower::new(id);
-        let mut member = Member { id, node, follower, is_closing: false, removal: None, dice };
+        let mut member =
+            Member { id, node, follower, is_closing: false, removal: None, dice, origin };
         if let Some(kept) = journal.rsplit(Bytes::is_empty).next().filter(|kept| !kept.is_empty()) {
             member.open(kept, now);
         }
@@ -65,12 +83,14 @@ impl Member {
     }
 
     fn open(&mut self, journal: &[Bytes], now: Instant) {
-        let start = replica(self.id, journal, Dice::new(self.dice.next_u64()));
+        let mut start = replica(self.id, journal, Dice::new(self.dice.next_u64()));
+        start.config.origin = self.origin;
         self.node = self.node.with_replica(start, now).expect("a readable journal");
     }
 
     fn step_node(&mut self, now: Instant, input: Input<Node<MemEngine>>, out: &mut Out<Self>) {
         let mut inner = Out::after(out.last_ticket());
+        self.node.set_origin(self.origin, self.origin);
         self.node.step(now, input, &mut inner);
         out.absorb(
             &mut inner,
@@ -115,6 +135,10 @@ impl Protocol for Member {
         let input = match input {
             Input::Request(MemberRequest::Catalogue(catalogue)) => {
                 return self.follow(&catalogue, now, out);
+            }
+            Input::Request(MemberRequest::Origin(origin)) => {
+                self.origin = origin;
+                return;
             }
             Input::Request(MemberRequest::Node(request)) => Input::Request(request),
             Input::Request(MemberRequest::Deliver(from, message)) => {

@@ -20,7 +20,7 @@ use std::time::Duration;
 #[derive(Debug)]
 pub struct EventualLab;
 
-/// More than any simulated clock is wrong.
+/// More than a simulated clock is wrong, unless its time of day has stepped.
 const DRIFT: Duration = Duration::from_secs(3_600);
 /// The time of day at `Instant(0)`. Clocks may go back, but not behind 0.
 const ORIGIN: Duration = Duration::from_secs(7_200);

@@ -5,6 +5,7 @@
 //! | `nodes 4 [owners=123]` | starts the nodes; each digit names a first owner of all keys |
 //! | `put 1 k a [w=1]`, `delete 1 k [w=1]`, `read 1 k` | asks node 1; quorums are majorities |
 //! | `count 1 k` | adds one to a serial key |
+//! | `add 1 k [w=1]`, `append 1 k a` | adds one to a plain key, or appends to it |
 //! | `copying 1 123 124 epoch=1` | tells node 1 that the keys move from the nodes 1, 2 and 3 to the nodes 1, 2 and 4 |
 //! | `cleaning 1 124 epoch=2`, `settled 1 124 epoch=3` | tells it the next phases |
 //!
@@ -51,6 +52,11 @@ impl Scripted for EventualLab {
         let ask = match args.verb {
             "put" => Ask::Update { operation: put(args.word(1)?), answers: 1, acks },
             "delete" => Ask::Update { operation: Operation::Delete, answers: 1, acks },
+            "add" => Ask::Update { operation: Operation::Add(1), answers: acks, acks },
+            "append" => {
+                let text = Bytes::copy_from_slice(args.word(1)?.as_bytes());
+                Ask::Update { operation: Operation::Append(text), answers: acks, acks }
+            }
             "count" => Ask::Serial(SerialOperation::Update(Operation::Add(1))),
             "read" => Ask::Read { answers: Owners::MAJORITY },
             "copying" => {

@@ -1,4 +1,5 @@
-//! An eventual keyspace under all faults, while members join, drain and are lost for good, and the number of replicas changes.
+//! An eventual keyspace under all faults, while members join, drain and are lost for good, and the number of replicas changes. In every fourth run
+//! the time of day steps, by seconds to hours, at one member or at all.
 
 use super::clients::{Clients, FIRST_ID, Key, Use};
 use super::member::{Member, MemberEvent, MemberRequest};
@@ -77,6 +78,31 @@ fn plain_keys(world: &World) -> impl Iterator<Item = &Key> {
     world.load.clients.keys.iter().filter(|key| key.used_as != Use::Serial)
 }
 
+/// True if the time of day steps in this run.
+fn has_steps(plan: &Plan) -> bool {
+    plan.seed % 4 == 1
+}
+
+/// The time of day at `Instant(0)` by a clock that may be wrong.
+fn any_origin(dice: &mut Dice) -> Duration {
+    let seconds = [-7_000, -60, -2, 0, 0, 2, 60, 4_000, 36_000][dice.below(9) as usize];
+    Duration::from_secs(ORIGIN.as_secs().saturating_add_signed(seconds))
+}
+
+/// Lets the time of day step now and then, at one member or at all.
+fn step_clocks(world: &mut World) {
+    if !has_steps(&world.plan) || world.dice.below(40) > 0 {
+        return;
+    }
+    world.count("clock steps");
+    let (origin, one) = (any_origin(&mut world.dice), world.dice.below(2 * world.plan.nodes));
+    for node in members(world) {
+        if one >= world.plan.nodes || node.0 == one + 1 {
+            world.feed(node, Input::Request(MemberRequest::Origin(origin)));
+        }
+    }
+}
+
 /// Changes the cluster now and then. Some runs have faults, and then group 0 and the failure detector have them, too.
 fn disturb(world: &mut World) {
     let (node, has_faults) =
@@ -111,6 +137,7 @@ fn operate(world: &mut World) {
     world.plan_client(OPERATOR, Duration::from_millis(20));
     if world.peace.is_none() {
         disturb(world);
+        step_clocks(world);
     }
     let mut has_caught_up = true;
     for node in members(world) {
@@ -185,7 +212,7 @@ impl Workload for EventualLab {
 
     fn load(plan: &Plan, _dice: &mut Dice) -> Load {
         Load {
-            clients: Clients::new(plan.seed % 5 != 4),
+            clients: Clients::new(plan.seed % 5 != 4, plan.schedule.is_empty()),
             contenders: serial::Clients::default(),
             operator: Operator::new(plan.nodes, KeyspaceKind::Eventual),
             has_operator: false,
@@ -198,13 +225,15 @@ impl Workload for EventualLab {
     }
 
     fn start(plan: &Plan, context: StartContext<'_, Member>) -> Member {
-        let StartContext { node, journal, dice, now, .. } = context;
-        Member::start(node, (first_layout(plan.nodes), None), journal, dice, now)
+        let StartContext { node, journal, mut dice, now, .. } = context;
+        let origin = if has_steps(plan) { any_origin(&mut dice) } else { ORIGIN };
+        Member::start_at(origin, node, (first_layout(plan.nodes), None), journal, dice, now)
     }
 
     fn handle_event(world: &mut World, node: NodeId, event: MemberEvent) {
         match event {
             MemberEvent::Node(Event::Told { id, told }) => answered(world, id, told),
+            MemberEvent::Node(Event::WrongClock { .. }) if has_steps(&world.plan) => {}
             MemberEvent::Node(event @ (Event::WrongClock { .. } | Event::Replicated { .. })) => {
                 world.fail(Violation::new("no-refusal", format!("{event:?}")));
             }

@@ -18,8 +18,17 @@ fn keyspaces_move_and_lose_nothing_under_all_faults() {
 
 #[test]
 fn without_faults_no_request_fails_during_moves() {
-    let plan = Plan { clients: 5, ..Plan::calm(1, 6, Duration::from_secs(20)) };
+    let plan = Plan { clients: 5, ..Plan::calm(2, 6, Duration::from_secs(20)) };
     let counts = runner::run::<Plain<EventualLab>>(plan).expect("no violation").counts;
     println!("{counts:?}");
     assert!(counts["moves"] > 5 && !counts.contains_key("failures"), "{counts:?}");
+}
+
+#[test]
+fn while_clocks_step_no_request_fails_and_additions_have_one_order() {
+    for seed in [1, 5, 13] {
+        let plan = Plan { clients: 12, ..Plan::calm(seed, 5, Duration::from_secs(8)) };
+        let counts = runner::run::<Plain<EventualLab>>(plan).expect("no violation").counts;
+        assert!(counts["clock steps"] > 3 && !counts.contains_key("failures"), "{counts:?}");
+    }
 }

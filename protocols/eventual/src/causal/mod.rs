@@ -80,6 +80,8 @@ pub(crate) struct CausalReplica<E: Engine> {
     sweep: sweep::Sweep,
     /// When the next warning about a wrong clock may be given.
     warns_at: Instant,
+    /// The time of day at `Instant(0)` for the sweep: see [`Node::set_origin`].
+    cautious: Duration,
 }
 
 impl<E: Engine> CausalReplica<E> {
@@ -106,6 +108,7 @@ impl<E: Engine> CausalReplica<E> {
             moves: Default::default(),
             sweep: Default::default(),
             warns_at: Instant(0),
+            cautious: config.origin,
             config,
             upkeep,
             store,
@@ -339,6 +342,14 @@ impl<E: Engine> CausalReplica<E> {
             to,
             Message { epoch: self.layout.epoch, body: Body::Causal(message) },
         );
+    }
+
+    pub fn set_origin(&mut self, origin: Duration, cautious: Duration) {
+        (self.config.origin, self.cautious) = (origin, cautious);
+    }
+
+    fn cautious_time(&self, now: Instant) -> Duration {
+        self.cautious + now.since(Instant(0))
     }
 
     fn time_of_day(&self, now: Instant) -> Duration {

@@ -69,7 +69,7 @@ impl<E: Engine> CausalReplica<E> {
             self.sweep.again = !self.is_durable(self.sweep.awaits);
             Bytes::new()
         });
-        let long_ago = self.time_of_day(now).saturating_sub(self.upkeep.tombstone_age);
+        let long_ago = self.cautious_time(now).saturating_sub(self.upkeep.tombstone_age);
         let (view, range) = (self.store.view(), KeyRange { start, end: None });
         let (mut keys, mut bytes) = (Vec::new(), 0);
         let states = read_range(&view, &range).map_while(|pair| self.store.checked(pair));
@@ -141,7 +141,7 @@ impl<E: Engine> CausalReplica<E> {
     ) {
         let Some(identity) = self.identity else { return };
         let (stamp, time) = (self.next_stamp(identity.actor, now), self.time_of_day(now));
-        let long_ago = time.saturating_sub(self.upkeep.tombstone_age);
+        let long_ago = self.cautious_time(now).saturating_sub(self.upkeep.tombstone_age);
         let delta = match state.value(long_ago) {
             None => Some(state.deletion()),
             Some(value) => value.cleanup(long_ago).and_then(|cleanup| {

@@ -30,6 +30,8 @@ type Plain<E> = quorum::Node<Value, PlainKeys<E>>;
 
 /// The id of the replica's own requests, whose answers nobody needs.
 const OWN_REQUEST: u64 = u64::MAX;
+/// The longest time for which the answer of another replica waits for the local disk.
+const HOLD: Duration = Duration::from_secs(1);
 
 /// The pace of a replica's background work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -80,6 +82,10 @@ pub struct Replica<E: Engine> {
     has_serial_keys: bool,
     /// The time of day at `Instant(0)`.
     origin: Duration,
+    /// The same for the sweep: see [`Node::set_origin`].
+    cautious: Duration,
+    /// Answers of other replicas, each with the write that it waits for and the end of its wait.
+    held: VecDeque<(Ticket, Instant, u64, Told)>,
     /// Answers that the node has not taken yet.
     answers: VecDeque<(u64, Told)>,
     /// The number of questions whose answers the node has not taken.
@@ -113,7 +119,7 @@ impl<E: Engine> Replica<E> {
         let (keys, floor) = (SerialKeys(store.clone()), store.ballot_floor()?);
         let serial = Serial::resume(settings, keys, floor, dice).map_err(|error| broken(&error))?;
         let (keys, known) = (PlainKeys::new(store.clone()), store.hints_and_floor()?);
-        let plain = Plain::resume(config, run, keys, known, [], now);
+        let plain = Plain::resume(config, run, keys, known, [], now).with_stepping_clock();
         let has_serial_keys = store.has_serial_keys();
         store.failure().map_or(Ok(()), Err)?;
         Ok(Replica {
@@ -126,6 +132,8 @@ impl<E: Engine> Replica<E> {
             serial,
             has_serial_keys,
             origin,
+            cautious: origin,
+            held: VecDeque::new(),
             answers: VecDeque::new(),
             unanswered: 0,
             upkeep,
@@ -156,6 +164,26 @@ impl<E: Engine> Replica<E> {
 
     pub(crate) fn next_answer(&mut self) -> Option<(u64, Told)> {
         self.answers.pop_front().inspect(|_| self.unanswered -= 1)
+    }
+
+    /// Passes the answer of another replica on when a write is durable, or when the disk has taken too long.
+    pub(crate) fn tell_after(&mut self, write: Ticket, id: u64, told: Told, now: Instant) {
+        self.unanswered += 1;
+        self.held.push_back((write, now + HOLD, id, told));
+        self.release(now);
+    }
+
+    fn release(&mut self, now: Instant) {
+        while self.held.front().is_some_and(|it| self.is_durable(it.0) || it.1 <= now) {
+            self.answers.extend(self.held.pop_front().map(|(_, _, id, told)| (id, told)));
+        }
+    }
+
+    /// See [`Node::set_origin`].
+    pub(crate) fn set_origin(&mut self, origin: Duration, cautious: Duration, now: Instant) {
+        (self.origin, self.cautious) = (origin, cautious);
+        self.plain.set_origin(origin, now);
+        self.serial.set_origin(origin);
     }
 
     /// Follows a layout from now on.
@@ -200,12 +228,14 @@ impl<E: Engine> Replica<E> {
             self.sweep.keys_changed(now + self.upkeep.step);
             self.sweep.awaits = Some(write).filter(|write| *write > ticket);
         }
+        self.release(now);
         self.step_serial(Input::Durable(ticket), now, out);
         self.step_plain(Input::Durable(ticket), now, out);
     }
 
     /// Does the work that is due.
     pub(crate) fn wake(&mut self, now: Instant, out: &mut Out<Node<E>>) {
+        self.release(now);
         self.step_serial(Input::Timeout, now, out);
         self.step_plain(Input::Timeout, now, out);
         self.begin_repairs(now, out);
@@ -217,7 +247,8 @@ impl<E: Engine> Replica<E> {
     pub(crate) fn wakes(&self) -> Option<Instant> {
         let protocols = [self.plain.next_timeout(), self.serial.next_timeout()];
         let upkeep = [self.next_repair(), self.next_copy(), self.sweep.wakes];
-        protocols.into_iter().chain(upkeep).flatten().min()
+        let held = self.held.front().map(|(_, ends, ..)| *ends);
+        protocols.into_iter().chain(upkeep).chain([held]).flatten().min()
     }
 
     fn owned_partitions(&self) -> u64 {
@@ -226,6 +257,10 @@ impl<E: Engine> Replica<E> {
 
     fn time_of_day(&self, now: Instant) -> Duration {
         self.origin + now.since(Instant(0))
+    }
+
+    fn cautious_time(&self, now: Instant) -> Duration {
+        self.cautious + now.since(Instant(0))
     }
 
     /// The partitions whose owners meet a condition, as few ranges of keys.

@@ -6,7 +6,7 @@ use crate::storage::{read_range, read_registers};
 use crate::{KeyState, Merge, Node, Value};
 use quorate_base::{Input, Instant, Out, Ticket, mutant};
 use quorate_engine::Engine;
-use quorate_quorum::{Key, KeyRange, Place, Request, Usage};
+use quorate_quorum::{Digest, Key, KeyRange, Place, Request, Usage};
 use quorate_ring::Phase;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -52,8 +52,9 @@ pub(super) struct Sweep {
     pub uncounted_serial_keys: u64,
     /// The serial keys that the running pass has counted.
     counted: Usage,
-    /// Registers that were only read have no time of their own. These maps have the time of the first visit, for the last pass and for the running one.
-    only_read: [BTreeMap<Key, Duration>; 2],
+    /// The registers without a value, each with a hash of its ids and the first visit that found these. The times in the ids may come from a wrong clock.
+    /// There is a map for the last pass, and one for the running pass.
+    empty: [BTreeMap<Key, (u64, Instant)>; 2],
 }
 
 impl Sweep {
@@ -105,7 +106,7 @@ impl<E: Engine> Replica<E> {
         for (key, state) in states.by_ref().take(STEP) {
             let Some(rank) = self.rank(&key).filter(|_| may_end(&state)) else { continue };
             self.sweep.plain.again = true;
-            let long_ago = self.time_of_day(now).saturating_sub(self.upkeep.tombstone_age * rank);
+            let long_ago = self.cautious_time(now).saturating_sub(self.upkeep.tombstone_age * rank);
             let place = Place::in_layout(&self.layout, &key);
             if state.is_tombstone() && state.newest().wall < long_ago {
                 self.step_plain(
@@ -129,7 +130,7 @@ impl<E: Engine> Replica<E> {
     /// Counts the serial keys and erases deleted ones. A read deletes an expired value.
     fn sweep_serial(&mut self, now: Instant, out: &mut Out<Node<E>>) {
         let Some(range) = self.sweep.serial.range() else { return };
-        let (store, view, time) = (self.store.clone(), self.store.view(), self.time_of_day(now));
+        let (store, view, time) = (self.store.clone(), self.store.view(), self.cautious_time(now));
         let mut registers = read_registers(&view, &range).map_while(|pair| store.checked(pair));
         for (key, register) in registers.by_ref().take(STEP) {
             let Some(rank) = self.rank(&key) else { continue };
@@ -143,16 +144,16 @@ impl<E: Engine> Replica<E> {
                 let operation = SerialOperation::Read;
                 has_expired.then_some(SerialRequest::Ask { id: OWN_REQUEST, key, operation })
             } else {
-                let changed = register.newest().map(|id| Duration::from_micros(id.sequence)).max();
-                let since = changed.unwrap_or_else(|| {
-                    let first_visit = sweep.only_read[0].remove(&key).unwrap_or(time);
-                    *sweep.only_read[1].entry(key.clone()).or_insert(first_visit)
-                });
+                let ids: Vec<_> = register.newest().map(|id| (id.client, id.sequence)).collect();
+                let ids = Digest::of(&ids);
+                let known = sweep.empty[0].remove(&key).filter(|(known, _)| *known == ids);
+                let since = known.map_or(now, |(_, since)| since);
+                sweep.empty[1].insert(key.clone(), (ids, since));
                 // The view lacks writes that are not durable yet.
                 let newest = self.serial.registers().acceptor(&key);
                 let is_current =
                     newest.is_some_and(|it| it.accepted().is_some_and(|(_, it)| *it == register));
-                (is_current && since + REGISTER_AGE * rank < time)
+                (is_current && since + REGISTER_AGE * rank < now)
                     .then_some(SerialRequest::Erase { key })
             };
             if let Some(request) = request {
@@ -164,7 +165,7 @@ impl<E: Engine> Replica<E> {
         if sweep.serial.next.is_none() {
             sweep.serial_usage = std::mem::take(&mut sweep.counted);
             sweep.uncounted_serial_keys = 0;
-            sweep.only_read[0] = std::mem::take(&mut sweep.only_read[1]);
+            sweep.empty[0] = std::mem::take(&mut sweep.empty[1]);
             self.share = self.owned_partitions();
         }
     }

@@ -137,6 +137,10 @@ pub struct Serial<S = Memory<SerialChange>> {
     layout: Option<Layout>,
     /// The sequence of the last operation.
     sequence: u64,
+    /// How often the clock has gone back. The sequences of a client id ascend, so the node takes new client ids each time.
+    steps_back: u64,
+    /// The sequence of the last operation on a register that has forgotten ids from the future.
+    future_sequence: u64,
 }
 
 impl Serial {
@@ -184,6 +188,8 @@ impl<S: Storage<SerialChange>> Serial<S> {
             silent: BTreeSet::new(),
             layout: None,
             sequence: 0,
+            steps_back: 0,
+            future_sequence: 0,
         })
     }
 
@@ -202,6 +208,11 @@ impl<S: Storage<SerialChange>> Serial<S> {
         }
     }
 
+    /// Replaces [`SerialConfig::origin`].
+    pub(crate) fn set_origin(&mut self, origin: Duration) {
+        self.config.origin = origin;
+    }
+
     /// Passes no operations to these nodes until they send a message.
     pub(crate) fn suspect(&mut self, suspects: &BTreeSet<NodeId>) {
         self.silent.extend(suspects);
@@ -215,20 +226,25 @@ impl<S: Storage<SerialChange>> Serial<S> {
         out: &mut Out<Self>,
     ) {
         let time = self.config.origin + now.since(Instant(0));
-        if !operation.is_timely(time) {
+        // A register that has forgotten ids from a fast clock takes no new client with the present time.
+        let acceptor = self.registers.acceptor(&key);
+        let forgotten = acceptor.and_then(|it| Some(it.accepted()?.1.forgotten()));
+        let future = forgotten.filter(|forgotten| Duration::from_micros(*forgotten) > time);
+        let chosen = operation.id(&key);
+        if let Some(asked) = chosen.and_then(|chosen| self.asked.get_mut(&chosen)) {
+            return asked.ids.push(id);
+        }
+        if !operation.is_timely(time) || chosen.is_some() && future.is_some() {
             return out
                 .event(SerialEvent { id, outcome: SerialOutcome::Done(SerialAnswer::Forgotten) });
         }
-        let (operation_id, slot) = match operation.id(&key) {
+        let (operation_id, slot) = match chosen {
             Some(chosen) => (chosen, None),
             None => {
-                let (new, slot) = self.new_id(&key, time);
+                let (new, slot) = self.new_id(&key, time, future);
                 (new, Some(slot))
             }
         };
-        if let Some(asked) = self.asked.get_mut(&operation_id) {
-            return asked.ids.push(id);
-        }
         let change = SerialChange { operation, time };
         let ends = now + self.config.timeout;
         let proposer = self.config.id;
@@ -237,14 +253,22 @@ impl<S: Storage<SerialChange>> Serial<S> {
         self.propose(operation_id, now, out);
     }
 
-    /// An id for an operation whose caller chose none, and the slot that the id takes.
-    fn new_id(&mut self, key: &Bytes, time: Duration) -> (OperationId, u32) {
+    /// An id for an operation whose caller chose none, and the slot that the id takes. `future` is the least sequence that the register takes, if
+    /// that is ahead of the time.
+    fn new_id(&mut self, key: &Bytes, time: Duration, future: Option<u64>) -> (OperationId, u32) {
         let is_free = |slot: &u32| !self.slots.contains(&(key.clone(), *slot));
         let slot = (0..).find(is_free).expect("fewer operations than numbers");
         self.slots.insert((key.clone(), slot));
-        self.sequence = (time.as_micros() as u64).max(self.sequence + 1);
-        let client = Dice::new(self.config.run.0 ^ u64::from(slot)).next_u64();
-        (OperationId { client, sequence: self.sequence }, slot)
+        if Duration::from_micros(self.sequence) > time + SerialOperation::AHEAD {
+            (self.sequence, self.steps_back) = (0, self.steps_back + 1);
+        }
+        let (last, least, series) = match future {
+            Some(least) => (&mut self.future_sequence, least, 1 << 63),
+            None => (&mut self.sequence, time.as_micros() as u64, self.steps_back << 32),
+        };
+        *last = least.max(*last + 1);
+        let client = Dice::new(self.config.run.0 ^ series ^ u64::from(slot)).next_u64();
+        (OperationId { client, sequence: *last }, slot)
     }
 
     /// The replica that should propose the operations on a key: the first one that is not silent.

@@ -29,7 +29,7 @@ use std::fmt::{self, Debug};
 /// ```
 pub trait Change: Clone + Eq + Debug {
     /// How long a register remembers the last change of a client, as a difference of [sequences](OperationId): when it has changes of more than
-    /// [`CLIENTS`](Change::CLIENTS), it forgets those that are so much older than the newest one. A client that uses the time of day as its sequence can so repeat an
+    /// [`CLIENTS`](Change::CLIENTS), it forgets those that are so much older than the change at hand. A client that uses the time of day as its sequence can so repeat an
     /// operation for some time.
     const MEMORY: u64 = u64::MAX;
     /// See [`MEMORY`](Change::MEMORY).
@@ -206,18 +206,17 @@ impl<C: Change> Register<C> {
         let answer = change.apply(&mut self.value);
         if !change.is_read() {
             self.applied.insert(id.client, (id.sequence, answer.clone()));
-            self.forget();
+            self.forget(id.sequence);
         }
         Outcome::Done(answer)
     }
 
-    /// Forgets old changes, if there are many.
-    fn forget(&mut self) {
+    /// Forgets old changes, if there are many. The newest sequence is no measure of age, because it may come from a clock that was fast.
+    fn forget(&mut self, sequence: u64) {
         if self.applied.len() <= C::CLIENTS {
             return;
         }
-        let newest = self.applied.values().map(|(sequence, _)| *sequence).max();
-        let oldest = newest.unwrap_or(0).saturating_sub(C::MEMORY);
+        let oldest = sequence.saturating_sub(C::MEMORY);
         let forgotten = &mut self.forgotten;
         self.applied.retain(|_, (sequence, _)| {
             let stays = *sequence >= oldest;

@@ -113,8 +113,10 @@ fn a_register_with_many_clients_forgets_old_changes_and_says_so() {
     }
     assert_eq!(visit(1, 100), Outcome::Done(1), "a repeated change gets its first answer");
     assert_eq!(visit(3, 200), Outcome::Done(4));
+    assert_eq!(visit(1, 100), Outcome::Done(1), "the change of client 9 makes no other one old");
+    assert_eq!(visit(3, 1_200), Outcome::Done(5));
     // There are too many clients, so the old changes are gone. Nobody knows whether client 1 repeats one.
     assert_eq!(visit(1, 100), Outcome::Unknown);
-    assert_eq!(visit(1, 201), Outcome::Done(5));
-    assert_eq!(visit(2, 202), Outcome::Done(6));
+    assert_eq!(visit(1, 1_201), Outcome::Done(6));
+    assert_eq!(visit(2, 1_202), Outcome::Done(7));
 }

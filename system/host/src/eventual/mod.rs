@@ -4,6 +4,7 @@ mod rule;
 mod scan;
 mod whole;
 
+pub use crate::clock::time_of_day;
 pub use quorate_eventual::{
     Answer, ExpireIf, Expiry, Kind, MAX_REPLICAS, OnlyIf, Operation, Refusal, SerialAnswer,
     SerialOperation, Value,
@@ -24,7 +25,6 @@ use quorate_ring::{Owners, hashed};
 use quorate_store::{KeyspaceKind, PARTITION_LEVEL};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
 
 /// The most requests of clients that wait for one keyspace.
@@ -54,11 +54,6 @@ pub struct Eventual {
     pinned: Option<Arc<Published>>,
     /// The cut that exports show; 0 for none.
     cut: u64,
-}
-
-/// The time of day.
-pub fn time_of_day() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 impl Host {

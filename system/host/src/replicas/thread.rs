@@ -3,8 +3,7 @@
 use super::cut::{RecordedCut, put_head};
 use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked};
 use crate::apply::Services;
-use crate::clock::Clock;
-use crate::eventual::time_of_day;
+use crate::clock::{Clock, cautious_time_of_day, time_of_day};
 use crate::log_writer::Journal;
 use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
@@ -88,6 +87,8 @@ struct Worker {
     avoided: BTreeSet<NodeId>,
     /// When the next warning about a wrong clock may be logged.
     warns_at: Instant,
+    /// The time of day at `Instant(0)` and its cautious form, as read before the present work.
+    origins: (Duration, Duration),
     links: BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>,
 }
 
@@ -113,6 +114,7 @@ impl Thread {
             suspects: BTreeSet::new(),
             avoided: BTreeSet::new(),
             warns_at: Instant(0),
+            origins: Default::default(),
             links: BTreeMap::new(),
         };
         match runtime {
@@ -143,6 +145,8 @@ impl Worker {
                 self.wait(tended + TEND).await;
                 continue;
             }
+            let origin = |time: Duration| time.saturating_sub(now.since(Instant(0)));
+            self.origins = (origin(time_of_day()), origin(cautious_time_of_day()));
             self.work(work, now);
             if tends {
                 tended = now;
@@ -243,7 +247,7 @@ impl Worker {
         if !self.running.contains_key(&id) {
             let keyspace = self.catalogue.get(id.0).filter(|it| it.kind.is_leaderless())?.clone();
             let (me, run) = (self.thread.member.id, NodeId(self.thread.dice.next_u64()));
-            let node = Node::new(me, run, self.origin(), keyspace.layout());
+            let node = Node::new(me, run, self.origins.0, keyspace.layout());
             let is_causal = keyspace.kind == KeyspaceKind::Causal;
             let turn = Turn::new(if is_causal { node.of_causal_keyspace(id.0) } else { node });
             let group = self.services().replicas.group(&keyspace);
@@ -254,16 +258,11 @@ impl Worker {
         self.running.get_mut(&id)
     }
 
-    /// The time of day at `Instant(0)`.
-    fn origin(&self) -> Duration {
-        time_of_day().saturating_sub(self.thread.clock.now().since(Instant(0)))
-    }
-
     /// Gives a node its replica.
     fn open(&mut self, opened: Opened, now: Instant) {
         // One message of a comparison is on its way at a time, which is pace enough.
         let config = Config {
-            origin: self.origin(),
+            origin: self.origins.0,
             pace: Duration::ZERO,
             timeout: TIMEOUT,
             ..Config::new(self.thread.member.id)
@@ -306,6 +305,7 @@ impl Worker {
         let Some(running) = self.running.get_mut(&id) else { return };
         let Member { services, stopping, .. } = &*self.thread.member;
         let before = running.progress();
+        running.turn.protocol().set_origin(self.origins.0, self.origins.1);
         let Batch { writes, sends, events } = running.turn.absorb(now, inputs);
         if let Some(error) = running.turn.protocol().store().and_then(|store| store.failure()) {
             return services.fatal.stop(error.to_string());
@@ -330,7 +330,7 @@ impl Worker {
                 Event::Told { id, told } => running.answer(id, told),
                 Event::WrongClock { from, ahead } if now >= self.warns_at => {
                     self.warns_at = now + WARN;
-                    tracing::warn!(%from, ?ahead, "the clock of a member is ahead: eventual keyspaces ignore its writes, and in causal ones they win over concurrent writes");
+                    tracing::warn!(%from, ?ahead, "a write has a time from the future, and wins over concurrent writes: a member's clock is or was wrong");
                 }
                 Event::WrongClock { .. } => {}
                 Event::Replicated { writes, lag } => {
