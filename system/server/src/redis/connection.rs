@@ -25,7 +25,6 @@ use crate::router::Router;
 use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
 use quorate_host::eventual::{KeyState, OnlyIf, Operation, Reading, Value, Waiting, time_of_day};
-use quorate_resp::errors::TRANSACTION_ABORTED;
 use quorate_resp::{ClientCommand, Command, Parser, Reply, ReplyMode};
 use quorate_store::DEFAULT_KEYSPACE;
 use quorate_store::touch::Right;
@@ -74,8 +73,6 @@ struct Connection {
     /// The keys of the writes among `owed`.
     written: HashSet<Bytes>,
     silence: Silence,
-    /// The client has sent a transaction to an eventual keyspace, which refuses it. This is true until its end.
-    skips_transaction: bool,
 }
 
 /// Serves a connection until it ends.
@@ -90,7 +87,6 @@ pub async fn serve(redis: Arc<Redis>, router: Arc<Router>, stream: Stream) {
         owed: VecDeque::new(),
         written: HashSet::new(),
         silence: Silence::No,
-        skips_transaction: false,
     };
     tokio::select! {
         () = connection.serve(stream) => {}
@@ -147,7 +143,7 @@ impl Connection {
             let error = match parser.read(input, arguments) {
                 Ok(true) => {
                     count += 1;
-                    let command = std::pin::pin!(self.run(arguments, !input.is_empty()));
+                    let command = std::pin::pin!(self.run(arguments));
                     accesses.extend(measure::access_of(command).await.1);
                     continue;
                 }
@@ -168,8 +164,8 @@ impl Connection {
         self.output.len() < MAX_UNREAD
     }
 
-    /// Carries out a request. `has_more` says that the client has sent others behind it.
-    async fn run(&mut self, arguments: &[Bytes], has_more: bool) {
+    /// Carries out a request.
+    async fn run(&mut self, arguments: &[Bytes]) {
         let silence = self.silence;
         if silence == Silence::ForOne {
             self.silence = Silence::No;
@@ -177,8 +173,8 @@ impl Connection {
         // No reply is owed while the client wants none.
         let length = self.output.len();
         match self.redis.service.audit.clone() {
-            Some(audit) => Box::pin(self.run_audited(&audit, arguments, has_more)).await,
-            None => self.carry_out(arguments, has_more).await,
+            Some(audit) => Box::pin(self.run_audited(&audit, arguments)).await,
+            None => self.carry_out(arguments).await,
         }
         let on = || Command::Client(ClientCommand::Reply(ReplyMode::On));
         if silence != Silence::No && Command::parse(arguments) != Ok(on()) {
@@ -188,7 +184,7 @@ impl Connection {
     }
 
     /// Carries out a request to its end, and records it in the audit log.
-    async fn run_audited(&mut self, audit: &Audit, arguments: &[Bytes], has_more: bool) {
+    async fn run_audited(&mut self, audit: &Audit, arguments: &[Bytes]) {
         let (name, user) = (super::audit::name(arguments).into(), self.session.user().cloned());
         let call = NamedCall { name, user, peer: self.client.peer() };
         let intent = match self.session.is_root() && super::audit::is_administrative(arguments) {
@@ -204,7 +200,7 @@ impl Connection {
             }
             super::audit::note(arguments, &self.transaction);
             match intent {
-                Ok(()) => audit::without_notes(self.carry_out(arguments, has_more)).await,
+                Ok(()) => audit::without_notes(self.carry_out(arguments)).await,
                 Err(why) => {
                     self.refuse(format!("ERR the audit log cannot be written: {why}")).await
                 }
@@ -215,7 +211,7 @@ impl Connection {
         audit.record_named(&redis.service.host, call, work, |outcome| *outcome).await;
     }
 
-    async fn carry_out(&mut self, arguments: &[Bytes], has_more: bool) {
+    async fn carry_out(&mut self, arguments: &[Bytes]) {
         if self.transaction.is_open() {
             let Connection { transaction, session, output, .. } = self;
             return Box::pin(transaction.take(session, arguments, output)).await;
@@ -224,12 +220,11 @@ impl Connection {
             Ok(command) => command,
             Err(error) => return self.refuse(error.as_bytes()).await,
         };
-        if let Err(why) = self.session.check_authentication(&command) {
+        if let Err(why) = self.session.check_authentication(&command)
+            && !Transaction::begins_despite(&command, why)
+        {
             let why = why.to_owned();
             return self.refuse(why).await;
-        }
-        if self.skips_transaction {
-            return self.skip_transaction(command).await;
         }
         match Plan::of(command) {
             ControlFlow::Break(plan) => {
@@ -237,12 +232,12 @@ impl Connection {
                     self.refuse(why).await;
                 }
             }
-            ControlFlow::Continue(other) => self.answer(other, has_more).await,
+            ControlFlow::Continue(other) => self.answer(other).await,
         }
     }
 
     /// Answers a command that is not about keys.
-    async fn answer(&mut self, command: Command, has_more: bool) {
+    async fn answer(&mut self, command: Command) {
         self.settle().await;
         match command {
             Command::Client(ClientCommand::Reply(mode)) => {
@@ -256,42 +251,16 @@ impl Connection {
                     self.reply().ok();
                 }
             }
-            Command::Multi => match self.session.open() {
-                Ok(Database::Strong(_)) => {
-                    self.transaction.open();
-                    self.reply().ok();
-                }
-                other => {
-                    self.skips_transaction = has_more;
-                    let why = other.err().unwrap_or_else(|| needs_agreement("a transaction"));
-                    self.reply().error(why);
-                }
-            },
+            Command::Multi => {
+                self.transaction.open();
+                self.reply().ok();
+            }
             other => {
                 if matches!(other, Command::Unwatch | Command::Reset) {
                     self.transaction = Transaction::default();
                 }
                 self.session.answer(other, &mut self.output).await;
             }
-        }
-    }
-
-    /// Refuses a transaction. A client that sends all of it at once learns at its end that nothing of it was carried out.
-    async fn skip_transaction(&mut self, command: Command) {
-        self.settle().await;
-        match command {
-            Command::Exec => {
-                self.skips_transaction = false;
-                self.reply().error(TRANSACTION_ABORTED);
-            }
-            Command::Discard | Command::Reset | Command::Quit => {
-                self.skips_transaction = false;
-                match command {
-                    Command::Discard => self.reply().ok(),
-                    other => self.answer(other, false).await,
-                }
-            }
-            _part => self.reply().error("ERR not carried out, because its transaction was refused"),
         }
     }
 

@@ -1,4 +1,7 @@
-//! `WATCH`, `MULTI` and `EXEC`: what a connection collects for a transaction in a strong database.
+//! `WATCH`, `MULTI` and `EXEC`: what a connection collects for a transaction.
+//!
+//! Only `EXEC` refuses a transaction, also in a database that has none. A member cannot tell whether a client has read an error for `MULTI`. If it has
+//! not, its commands would run one by one. If it has, it sends no `EXEC`, and its later commands must not wait for one.
 
 use super::databases::Database;
 use super::plan::Plan;
@@ -16,6 +19,9 @@ const OVERHEAD: usize = 16;
 
 /// The error for watches that a transaction could not check.
 const OTHER_KEYSPACE: &str = "ERR keys of another database are watched, and a transaction has one keyspace: send UNWATCH first";
+
+/// The reply to `EXEC` in an eventual or a causal keyspace.
+const ONLY_STRONG: &str = "EXECABORT Transaction discarded because a transaction needs replicas that agree, and those of an eventual or a causal keyspace do not: use a strong keyspace, or a pipeline without a transaction";
 
 /// A request after `MULTI`.
 enum Queued {
@@ -46,6 +52,11 @@ impl Transaction {
     /// True between `MULTI` and `EXEC`.
     pub fn is_open(&self) -> bool {
         self.queue.is_some()
+    }
+
+    /// True for `MULTI` while the member cannot judge rights. That may pass before the next command, which must not run by itself then.
+    pub fn begins_despite(command: &Command, refusal: &str) -> bool {
+        *command == Command::Multi && refusal.starts_with("TRYAGAIN")
     }
 
     /// Begins to queue commands.
@@ -176,8 +187,10 @@ impl Transaction {
 
     async fn execute(self, session: &mut Session, output: &mut BytesMut) -> Result<(), String> {
         session.check_authentication(&Command::Exec)?;
-        let (Database::Strong(strong), false) = (session.open()?, self.is_refused) else {
-            return Err(TRANSACTION_ABORTED.to_owned());
+        let strong = match session.open()? {
+            Database::Eventual(_) => return Err(ONLY_STRONG.to_owned()),
+            Database::Strong(_) if self.is_refused => return Err(TRANSACTION_ABORTED.to_owned()),
+            Database::Strong(strong) => strong,
         };
         self.check_keyspace(strong.id())?;
         let commands =

@@ -111,16 +111,16 @@ async fn keys_are_scanned_and_deleted_in_steps() {
 async fn what_needs_agreement_is_refused_as_a_whole() {
     let cluster = Cluster::single(&[LISTEN]).await;
     let mut redis = Redis::ready(&cluster, 0);
-    for line in ["SET a 1 NX", "SETNX a 1", "MSETNX a 1", "WATCH a", "MULTI"] {
+    for line in ["SET a 1 NX", "SETNX a 1", "MSETNX a 1", "WATCH a"] {
         let reply = redis.ask(line);
         assert!(reply.contains("needs replicas that agree"), "{line}: {reply}");
     }
     let whole = [&["MULTI"][..], &["SET", "a", "1"], &["EXEC"], &["SET", "b", "1"]];
     redis.send(&whole.iter().flat_map(|words| request(words)).collect::<Vec<_>>());
     let replies: Vec<_> = (0..4).map(|_| redis.reply()).collect();
-    assert!(replies[0].contains("a transaction needs"), "{replies:?}");
-    assert!(replies[1].starts_with("-ERR not carried out"), "{replies:?}");
+    assert_eq!(replies[..2], ["OK", "QUEUED"]);
     assert!(replies[2].starts_with("-EXECABORT"), "{replies:?}");
+    assert!(replies[2].contains("a transaction needs replicas that agree"), "{replies:?}");
     assert_eq!((replies[3].as_str(), redis.ask("MGET a b")), ("OK", "[null 1]".to_owned()));
 }
 
