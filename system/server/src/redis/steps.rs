@@ -1,7 +1,7 @@
 //! Commands that read and write several keys, one after the other.
 //!
 //! In an eventual keyspace they are not atomic: other clients may see and change the keys in between. Each command writes the new place before it clears the old one, so
-//! a failure in the middle leaves data twice and loses none.
+//! a failure in the middle leaves data twice and loses none. Where clients compete, the answer comes from a write and not from the read before it.
 
 use super::databases::Open;
 use super::plan::Plan;
@@ -9,7 +9,7 @@ use super::{reads, told, writes};
 use bytes::Bytes;
 use quorate_host::Failure;
 use quorate_host::eventual::{
-    Answer, ExpireIf, Expiry, KeyState, Kind, Operation, Refusal, Value, time_of_day,
+    Answer, ExpireIf, Expiry, KeyState, Kind, OnlyIf, Operation, Refusal, Value, time_of_day,
 };
 use quorate_resp::errors::{NO_SUCH_KEY, SAME_KEY};
 use quorate_resp::{Command, Reply, SetOperation};
@@ -129,12 +129,12 @@ pub trait Keys: Sync {
         keys: &[&Bytes],
     ) -> impl Future<Output = Result<Vec<Option<KeyState<Value>>>, Ended>> + Send;
 
-    /// Performs operations in this order.
+    /// Performs operations in this order. Returns the answer of the last one.
     fn write(
         &self,
         key: &Bytes,
         operations: Vec<Operation>,
-    ) -> impl Future<Output = Result<(), Ended>> + Send;
+    ) -> impl Future<Output = Result<Answer, Ended>> + Send;
 }
 
 impl Keys for Open {
@@ -156,14 +156,15 @@ impl Keys for Open {
         Ok(states)
     }
 
-    async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<(), Ended> {
+    async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<Answer, Ended> {
+        let mut answer = Answer::Done(false);
         for operation in operations {
-            let waiting = self.replica.begin_update(key, operation, (None, None))?;
-            if let Answer::Refused(refusal) = waiting.answer().await? {
+            answer = self.replica.begin_update(key, operation, (None, None))?.answer().await?;
+            if let Answer::Refused(refusal) = answer {
                 return Err(refusal.into());
             }
         }
-        Ok(())
+        Ok(answer)
     }
 }
 
@@ -182,7 +183,8 @@ async fn move_member(
     }
     if has_member && from != to {
         open.write(to, vec![Operation::AddMembers(vec![member.clone()])]).await?;
-        open.write(from, vec![Operation::RemoveMembers(vec![member])]).await?;
+        let removed = open.write(from, vec![Operation::RemoveMembers(vec![member])]).await?;
+        return Ok(removed == Answer::Number(1));
     }
     Ok(has_member)
 }
@@ -243,7 +245,9 @@ async fn rename(
         return Ok(false);
     }
     if from != to {
-        open.write(to, operations).await?;
+        if !write_copy(open, to, operations, if_absent).await? {
+            return Ok(false);
+        }
         open.write(from, vec![Operation::Delete]).await?;
     }
     Ok(true)
@@ -263,8 +267,21 @@ async fn copy<K: Keys>(
     if !replace && exists(&target.read(&[to]).await?[0], target.now()) {
         return Ok(false);
     }
-    target.write(to, operations).await?;
-    Ok(true)
+    write_copy(target, to, operations, !replace).await
+}
+
+/// Writes what [`copies`] has returned. False if the key must be absent, and another client has written it since it was read. Only a text can tell.
+async fn write_copy(
+    keys: &impl Keys,
+    to: &Bytes,
+    mut operations: Vec<Operation>,
+    if_absent: bool,
+) -> Result<bool, Ended> {
+    if let ([Operation::Put { only_if, .. }], true) = (&mut operations[..], if_absent) {
+        *only_if = OnlyIf::Absent;
+        return Ok(keys.write(to, operations).await? == Answer::Done(true));
+    }
+    keys.write(to, operations).await.map(|_| true)
 }
 
 fn copies_of(

@@ -267,7 +267,7 @@ impl Keys for Draft {
         Ok(keys.iter().map(|key| entries.by_key[*key].state.clone()).collect())
     }
 
-    async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<(), Ended> {
+    async fn write(&self, key: &Bytes, operations: Vec<Operation>) -> Result<Answer, Ended> {
         // A refusal must leave the key as it was, so the operations are tried on a copy first.
         let mut copy = {
             let entries = self.entries();
@@ -279,10 +279,7 @@ impl Keys for Draft {
                 return Err(refusal.into());
             }
         }
-        for operation in &operations {
-            self.apply(key, operation);
-        }
-        Ok(())
+        Ok(operations.iter().fold(Answer::Done(false), |_, operation| self.apply(key, operation)))
     }
 }
 
