@@ -19,6 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const MAX_OPEN: usize = 1_000;
 /// Most groups of one page of [`list`].
 const MAX_LISTED: usize = 100;
+/// By how much the clock of the member that has set a deadline may have been ahead.
+const CLOCKS_DIFFER_MS: u64 = 5_000;
 
 /// The settings of a group.
 #[derive(Clone, PartialEq, Eq, Message)]
@@ -294,7 +296,10 @@ impl Group {
             if records.len() >= request.limit || bytes >= PAGE_BYTES {
                 break;
             }
-            let is_held = others.contains(&pending.lease) && request.now_ms < pending.deadline_ms;
+            // A deadline that is further away than any new one comes from a clock that was fast.
+            let left_ms = pending.deadline_ms.saturating_sub(request.now_ms);
+            let most_ms = self.settings().ack_timeout_ms.saturating_add(CLOCKS_DIFFER_MS);
+            let is_held = others.contains(&pending.lease) && (1..=most_ms).contains(&left_ms);
             if is_held && !mutant!(STREAMS_883_HELD_EVENT_DELIVERED) {
                 continue;
             }

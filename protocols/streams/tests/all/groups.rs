@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 const MAX_ATTEMPTS: u32 = 3;
 const TIMEOUT_MS: u64 = 200;
+/// The clock is fast by this much in the first half of a run.
+const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum State {
@@ -47,8 +49,15 @@ pub fn a_new_group_can_deliver(seed: u64) -> Result<(), String> {
 
 pub fn law(seed: u64) -> Result<(), String> {
     let (dice, store, events) = (Dice::new(seed), Store::new(), BTreeMap::new());
-    let mut world =
-        World { dice, store, now_ms: 0, leases: [1, 2, 3], events, delivered: 0, checkpoint: 0 };
+    let mut world = World {
+        dice,
+        store,
+        now_ms: HOUR_MS,
+        leases: [1, 2, 3],
+        events,
+        delivered: 0,
+        checkpoint: 0,
+    };
     for id in world.leases {
         world.store.apply(Action::LeaseGrant { id, ttl: 60 });
     }
@@ -60,7 +69,8 @@ pub fn law(seed: u64) -> Result<(), String> {
         ..Settings::default()
     };
     world.store.transact(|draft, log| Group::create(draft, log, "g", &settings)).unwrap();
-    for _ in 0..200 {
+    for step in 0..200 {
+        world.now_ms -= if step == 100 { HOUR_MS } else { 0 };
         world.now_ms += world.dice.below(20);
         let consumer = world.dice.below(3) as usize;
         match world.dice.below(12) {
@@ -101,7 +111,7 @@ impl World {
                 State::Held { lease: holder, attempts, deadline_ms }
                     if holder == lease
                         || !self.leases.contains(&holder)
-                        || deadline_ms <= self.now_ms =>
+                        || !(self.now_ms + 1..=self.now_ms + TIMEOUT_MS).contains(&deadline_ms) =>
                 {
                     attempts
                 }

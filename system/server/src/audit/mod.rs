@@ -24,7 +24,7 @@ use std::borrow::Cow;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use writer::{Entry, Order, Position, Writer};
 
@@ -88,7 +88,7 @@ impl Call {
 
 impl NamedCall {
     fn fields(&self, notes: Notes, rest: &[(&str, Value)]) -> String {
-        let millis = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        let millis = quorate_host::time_of_day().as_millis();
         let user = self.user.as_ref().map(|user| String::from_utf8_lossy(user).into_owned());
         let mut fields = vec![
             ("time", json!(millis as u64)),

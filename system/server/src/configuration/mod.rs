@@ -15,7 +15,6 @@ use quorate_store::{Caller, Draft, KeyRange};
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::config_server::{Config, ConfigServer};
 use std::sync::Arc;
-use std::time::{SystemTime, UNIX_EPOCH};
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
@@ -71,7 +70,7 @@ impl ConfigService {
         let pb::ConfigChangeOptions { if_version, comment, author } =
             options.cloned().unwrap_or_default();
         let user = Known::of(request).user().map(|name| String::from_utf8_lossy(name).into_owned());
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = quorate_host::time_of_day();
         let (author, time_ms) = (user.unwrap_or(author), now.as_millis() as u64);
         let request = quorate_config::Request { if_version, author, time_ms, comment };
         let change = |draft: &mut Draft<'_>| {

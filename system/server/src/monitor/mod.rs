@@ -39,7 +39,7 @@ const KEPT_SECONDS: u32 = 3_600;
 
 /// The time since 1970.
 fn now() -> Duration {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default()
+    quorate_host::time_of_day()
 }
 
 /// The service `Monitor`.

@@ -26,7 +26,6 @@ use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::streams_server::Streams;
 use sequencer::Work;
 use std::sync::{Arc, OnceLock};
-use std::time::SystemTime;
 use tonic::{Request, Response, Status};
 
 /// The state that the streams of all keyspaces share at one member.
@@ -46,7 +45,12 @@ impl Shared {
 
 /// The time in milliseconds since 1970.
 fn now_ms() -> u64 {
-    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64)
+    quorate_host::time_of_day().as_millis() as u64
+}
+
+/// The same for retention, which must not remove events because of a step of the clock.
+fn retention_ms() -> u64 {
+    quorate_host::cautious_time_of_day().as_millis() as u64
 }
 
 /// The event streams of one keyspace.

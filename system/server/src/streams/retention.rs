@@ -1,7 +1,7 @@
 //! Removes old events in the keyspaces that this member leads.
 
 use super::convert::refused;
-use super::now_ms;
+use super::retention_ms;
 use super::sequencer::{self, Work};
 use crate::keyspace::quota::Quota;
 use crate::service::Service;
@@ -57,7 +57,7 @@ async fn sweep(service: &Service, host: &Host, from: &mut String) -> Result<(), 
     while began.elapsed() < EVERY && idle_steps < IDLE_STEPS {
         let step = match Log::recover(&host.view()).map_err(refused)? {
             log if log.head() == 0 => break,
-            log => log.sweep(from, now_ms()).map_err(refused)?,
+            log => log.sweep(from, retention_ms()).map_err(refused)?,
         };
         if step.txn.success.is_empty() {
             idle_steps += 1;

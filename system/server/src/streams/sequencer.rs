@@ -4,7 +4,7 @@
 //! on the member's newest view without a read index: its commit proves that the view had the newest log.
 
 use super::convert::refused;
-use super::now_ms;
+use super::{now_ms, retention_ms};
 use crate::errors::{self, mismatch, settled};
 use crate::service::Service;
 use crate::transact::not_applied;
@@ -231,8 +231,8 @@ async fn commit(jobs: &[Job]) -> Result<Results, Status> {
 /// The result of each job on a log, and the transaction with their writes.
 fn decide<V: EngineRead>(log: Log<'_, V>, jobs: &[Job]) -> (Results, Option<Txn>) {
     let alone = match &jobs[0].work {
-        Work::Retain(stream, retention) => log.retain(stream, *retention, now_ms()),
-        Work::Sweep(from) => log.sweep(from, now_ms()).map(|sweep| sweep.txn),
+        Work::Retain(stream, retention) => log.retain(stream, *retention, retention_ms()),
+        Work::Sweep(from) => log.sweep(from, retention_ms()).map(|sweep| sweep.txn),
         Work::Append(_) => {
             let mut batch = Batch::new(log, now_ms());
             let results = jobs.iter().map(|job| match &job.work {

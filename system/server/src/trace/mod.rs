@@ -109,7 +109,7 @@ impl Tracer {
             parent,
             name,
             is_call,
-            start: SystemTime::now(),
+            start: SystemTime::UNIX_EPOCH + quorate_host::time_of_day(),
             took: Duration::ZERO,
             attributes: Vec::new(),
             is_error: false,

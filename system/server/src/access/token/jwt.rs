@@ -10,7 +10,7 @@ use bytes::Bytes;
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair, UnparsedPublicKey};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use thiserror::Error;
 
 /// Why keys cannot be used, or why a token cannot be signed.
@@ -203,7 +203,7 @@ impl JwtKeys {
     /// Signs a token for a user at an auth revision.
     pub(crate) fn sign(&self, user: &str, revision: u64) -> Result<String, JwtError> {
         let signer = self.signer.as_ref().ok_or(JwtError::VerifyOnly)?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now = quorate_host::time_of_day();
         let head = serde_json::json!({ "alg": self.method, "typ": "JWT" }).to_string();
         let claims = serde_json::json!({
             "username": user, "revision": revision, "exp": (now + self.ttl).as_secs(),
@@ -251,7 +251,7 @@ impl JwtKeys {
             }
         }
         let claims: serde_json::Value = serde_json::from_slice(&decode(claims)?).ok()?;
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs_f64();
+        let now = quorate_host::time_of_day().as_secs_f64();
         if !is_current(&claims, now)? {
             return None;
         }
