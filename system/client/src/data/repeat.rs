@@ -58,6 +58,10 @@ impl IdleSeries {
         std::iter::from_fn(|| idle.pop()).find(|series| series.received.elapsed() < SERIES_LIFE)
     }
 
+    fn clear(&self, keyspace: &Keyspace) {
+        self.0.lock().expect("nothing panics with the lock held").remove(keyspace);
+    }
+
     fn give_back(&self, keyspace: &Keyspace, series: Series) {
         let mut all = self.0.lock().expect("nothing panics with the lock held");
         all.entry(keyspace.clone()).or_default().push(series);
@@ -77,22 +81,35 @@ impl Data {
         }
         let deadline = Instant::now() + self.timeout_or_default();
         let (idle, keyspace) = (&self.client.shared.idle_series, &self.client.keyspace);
-        let mut series = match idle.take(keyspace) {
-            Some(series) => series,
-            None => self.new_series(deadline).await.map_err(WriteError::NotApplied)?,
-        };
-        *id_of(&mut request) = series.next_id();
-        let result = if series.first.is_some() {
-            self.repeat(rpc, request.encode_to_vec(), deadline).await
-        } else {
-            let timeout = self.timeout.map(|_| deadline - Instant::now());
-            Self { timeout, ..self.clone() }.write(Kind::Write, rpc, request.encode_to_vec()).await
-        };
-        // After other errors the series itself may be the cause.
-        if result.as_ref().err().is_none_or(is_answer_of_key) {
-            idle.give_back(keyspace, series);
+        let mut used = idle.take(keyspace);
+        loop {
+            let is_used = used.is_some();
+            let mut series = match used.take() {
+                Some(series) => series,
+                None => self.new_series(deadline).await.map_err(WriteError::NotApplied)?,
+            };
+            *id_of(&mut request) = series.next_id();
+            let bytes = request.encode_to_vec();
+            let result = if series.first.is_some() {
+                self.repeat(rpc, bytes, deadline).await
+            } else {
+                let timeout = self.timeout.map(|_| deadline - Instant::now());
+                Self { timeout, ..self.clone() }.write(Kind::Write, rpc, bytes).await
+            };
+            match &result {
+                // The members' clocks may have stepped, and then all series have the wrong time.
+                Err(error) if is_refusal_of_id(error) => {
+                    idle.clear(keyspace);
+                    if is_used && matches!(error, WriteError::NotApplied(_)) {
+                        continue;
+                    }
+                }
+                // After other errors the series itself may be the cause.
+                Err(error) if !is_answer_of_key(error) => {}
+                Ok(_) | Err(_) => idle.give_back(keyspace, series),
+            }
+            return result;
         }
-        result
     }
 
     /// As `write_once`, but repeats the write under `id` if the caller has one.
@@ -173,6 +190,13 @@ impl Data {
             tokio::time::sleep(PAUSE).await;
         }
     }
+}
+
+/// Whether a member found the time in the operation id too early or too late.
+fn is_refusal_of_id(error: &WriteError) -> bool {
+    let reason = error.reason();
+    matches!(reason.code(), Some(Code::InvalidArgument | Code::Unknown))
+        && reason.to_string().contains("operation id")
 }
 
 /// Whether the key's value caused the refusal. The key remembers such an answer, so the answer holds for all attempts.
