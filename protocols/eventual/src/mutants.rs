@@ -108,5 +108,15 @@ pub mod causal {
             "A tombstone is collected while a concurrent write is on its way.";
         CAUSAL_954_PAGES_OF_TWO_VIEWS = 954, "fuzzy snapshots", "replicas-converge",
             "A joining replica goes on with its copy after the owner has restarted, and gets a newer frontier than its keys.";
+        CAUSAL_955_ACTOR_OF_ALL_RUNS = 955, "restored disk images", "replicas-converge",
+            "A replica that starts from an older copy of its disk gives new writes the numbers of forgotten ones.";
+        CAUSAL_956_COPY_REPLACES_OWN_WRITES = 956, "full resynchronization", "replicas-converge",
+            "A replica that catches up by a copy loses the writes that it has not sent yet.";
+        CAUSAL_957_COPY_REVIVES_DELETED_KEYS = 957, "resurrected keys", "deleted-keys-stay-deleted",
+            "A replica that has forgotten a deletion keeps the value, because its peers have collected the tombstone.";
+        CAUSAL_958_ANSWERS_DURING_A_MERGE = 958, "reads during a rebuild", "causal-order",
+            "A replica answers while it merges a copy, and its tokens lack the writes that it shows.";
+        CAUSAL_959_FRONTIER_OF_A_PEER_NEVER_FALLS = 959, "restored disk images", "liveness",
+            "A replica waits for ever for writes that a peer has named and then forgotten.";
     }
 }

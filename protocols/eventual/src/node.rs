@@ -1,7 +1,7 @@
 //! One member's part in an eventual or a causal keyspace: it routes the questions of its clients, and may have a replica.
 
 use crate::ask::{Ask, Question, Told};
-use crate::causal::{CausalReplica, Progress};
+use crate::causal::{CausalReplica, LEAST_LOG_LIMIT, Progress};
 use crate::local::Local;
 use crate::message::{Body, Event, Message, Request};
 use crate::page::Page;
@@ -35,8 +35,8 @@ pub struct Node<E: Engine> {
     limits: Usage,
     router: Router,
     replica: Option<Local<E>>,
-    /// The id of the keyspace if it is causal.
-    causal: Option<u64>,
+    /// The id of the keyspace if it is causal, and the least limit of its log.
+    causal: Option<(u64, u64)>,
     /// The replica has yet to hear of the layout and the suspects.
     is_starting: bool,
     /// Messages for a replica that is not open yet.
@@ -89,7 +89,20 @@ impl<E: Engine> Node<E> {
     /// This node as one of the causal keyspace with this id. It must not have a replica yet.
     #[must_use]
     pub fn of_causal_keyspace(self, keyspace: u64) -> Node<E> {
-        Node { causal: Some(keyspace), ..self }
+        Node { causal: Some((keyspace, LEAST_LOG_LIMIT)), ..self }
+    }
+
+    /// This causal node, whose log takes at most as many bytes as its keys, or `bytes` if that is more. It must not have a replica yet.
+    #[must_use]
+    pub fn with_least_log_limit(self, bytes: u64) -> Node<E> {
+        Node { causal: self.causal.map(|(keyspace, _)| (keyspace, bytes)), ..self }
+    }
+
+    /// Tells a causal replica whether some peer may run a build without copies and comparisons. The replica then uses neither, and keeps its whole log.
+    pub fn expect_older_peers(&self, has_older_peers: bool) {
+        if let Some(Local::Causal(replica)) = &self.replica {
+            replica.has_older_peers.set(has_older_peers);
+        }
     }
 
     /// This node without its replica. Routed questions go on. The host first waits until the replica [is idle](Node::is_idle).

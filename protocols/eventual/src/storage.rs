@@ -30,6 +30,9 @@ pub(crate) const LOG: u8 = 9;
 pub(crate) const SUMMARY: u8 = 10;
 pub(crate) const PRUNED: u8 = 11;
 pub(crate) const IDENTITY: u8 = 12;
+pub(crate) const MARKS: u8 = 13;
+pub(crate) const COPIED: u8 = 14;
+pub(crate) const MERGING: u8 = 15;
 
 /// The first byte of a journal entry with the state of a serial key.
 pub(crate) const ACCEPTED_ENTRY: u8 = 7;

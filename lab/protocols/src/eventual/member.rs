@@ -13,6 +13,9 @@ use std::time::Duration;
 /// The group of the keyspace.
 pub const GROUP: GroupId = GroupId(1);
 
+/// The least limit of the log in the first causal keyspace, where a short absence needs a copy. That of the second one is 64 times as large.
+const LOG_BYTES: u64 = 1 << 10;
+
 /// What the simulation gives to a member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MemberRequest {
@@ -23,6 +26,8 @@ pub enum MemberRequest {
     Deliver(NodeId, Message),
     /// The time of day steps: this is its new value at `Instant(0)`.
     Origin(Duration),
+    /// The member starts again, with this journal instead of its own.
+    OlderCopy(Vec<Bytes>),
 }
 
 /// What a member gives to the simulation.
@@ -37,6 +42,8 @@ pub enum MemberEvent {
 /// See the module's documentation. An empty entry of the journal removes all entries before it.
 pub struct Member {
     id: NodeId,
+    /// See [`Member::start`].
+    first: (Layout, Option<u64>),
     pub node: Node<MemEngine>,
     follower: Follower,
     is_closing: bool,
@@ -68,14 +75,16 @@ impl Member {
         mut dice: Dice,
         now: Instant,
     ) -> Member {
-        let node = Node::new(id, NodeId(dice.next_u64()), origin, first);
+        let node = Node::new(id, NodeId(dice.next_u64()), origin, first.clone());
         let node = match causal {
-            Some(keyspace) => node.of_causal_keyspace(keyspace),
+            Some(keyspace) => node
+                .of_causal_keyspace(keyspace)
+                .with_least_log_limit(LOG_BYTES << (6 * (keyspace - 1))),
             None => node,
         };
-        let follower = Follower::new(id);
+        let (follower, first) = (Follower::new(id), (first, causal));
         let mut member =
-            Member { id, node, follower, is_closing: false, removal: None, dice, origin };
+            Member { id, first, node, follower, is_closing: false, removal: None, dice, origin };
         if let Some(kept) = journal.rsplit(Bytes::is_empty).next().filter(|kept| !kept.is_empty()) {
             member.open(kept, now);
         }
@@ -138,6 +147,14 @@ impl Protocol for Member {
             }
             Input::Request(MemberRequest::Origin(origin)) => {
                 self.origin = origin;
+                return;
+            }
+            Input::Request(MemberRequest::OlderCopy(journal)) => {
+                let dice = Dice::new(self.dice.next_u64());
+                *self = Member::start(self.id, self.first.clone(), &journal, dice, now);
+                for entry in [Bytes::new()].into_iter().chain(journal) {
+                    out.write(entry);
+                }
                 return;
             }
             Input::Request(MemberRequest::Node(request)) => Input::Request(request),

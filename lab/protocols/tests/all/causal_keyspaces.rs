@@ -14,6 +14,7 @@ fn sessions_keep_their_guarantees_under_all_faults() {
         total["moves"] > 2 * 8 && total["answers"] > 5_000 && total["missing writes"] > 0,
         "{total:?}"
     );
+    assert!(total["older copies"] > 0 && total["copies"] > 0, "{total:?}");
 }
 
 #[test]

@@ -4,7 +4,9 @@
 //! which writes it must fetch, and which writes are stable.
 
 use super::message::{CausalMessage, Frontier, Reply};
-use super::records::{self, Content, Records};
+use super::note::Note;
+use super::progress::only;
+use super::records::{self, Content};
 use super::{CausalReplica, Event, Node};
 use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
 use quorate_causal::{HoldBack, Update};
@@ -21,8 +23,8 @@ const SILENT_ROUNDS: u64 = 30;
 const MESSAGE_BYTES: usize = 1 << 20;
 /// The most writes in the answer to a fetch.
 const FETCHED: usize = 1_000;
-/// The most writes that leave the log in one round.
-const PRUNED: usize = 20_000;
+/// A replica that has started lets sessions wait so many rounds for the first answer of a peer.
+const UNSURE_ROUNDS: u64 = 10;
 /// The pause between two warnings about wrong clocks.
 const WARNING_PAUSE: Duration = Duration::from_secs(10);
 
@@ -37,6 +39,8 @@ pub(super) struct Peer {
     pub handed_over: Option<VectorClock>,
     /// The last round that the peer has answered; 0 for none.
     answered: u64,
+    /// The peer has named fewer writes than before. The message may have been late, so only the answer to a new round counts.
+    is_doubted: bool,
 }
 
 /// The state of the rounds.
@@ -85,6 +89,11 @@ impl Exchange {
         self.all_answered_after(self.first)
     }
 
+    /// True if the last fetches have brought nothing, although they went to several peers if there are several.
+    pub fn has_tried_others(&self) -> bool {
+        self.fetches as usize >= self.peers.len().min(2)
+    }
+
     /// The writes that any peer is known to have.
     pub fn anywhere(&self) -> VectorClock {
         let mut all = VectorClock::default();
@@ -103,17 +112,20 @@ impl<E: Engine> CausalReplica<E> {
         exchange.peers = nodes.into_iter().map(|node| (node, Peer::default())).collect();
         (exchange.first, exchange.expected) = (exchange.round, VectorClock::default());
         (exchange.fetches, exchange.fetch_at) = (0, now);
+        self.progress.is_unsure &= !exchange.peers.is_empty() && !self.has_older_peers.get();
         self.begin_sync(now);
     }
 
-    /// Begins to learn what the peers have at this moment.
+    /// Begins to learn what the peers have at this moment, and to compare keys with them.
     pub(super) fn begin_sync(&mut self, now: Instant) {
         (self.exchange.sync, self.exchange.wakes) = ((self.exchange.round, None), Some(now));
+        self.plan_comparisons(now);
     }
 
     /// True when this replica has everything that its peers had when the last synchronization began.
     pub(super) fn is_synced(&self) -> bool {
         self.exchange.sync.1.as_ref().is_some_and(|writes| self.progress.applied.includes(writes))
+            && !self.exchange.peers.keys().any(|peer| self.may_differ(*peer))
     }
 
     /// A peer that has left many rounds of the running synchronization unanswered.
@@ -179,6 +191,9 @@ impl<E: Engine> CausalReplica<E> {
     }
 
     fn deliver(&mut self, from: NodeId, update: Update, now: Instant, out: &mut Out<Node<E>>) {
+        if self.catch_up.excludes(update.version.dot) {
+            return;
+        }
         let Some(Ok(content)) = update.version.value.as_ref().map(Content::decode) else { return };
         let ahead = update.version.stamp.wall.saturating_sub(self.time_of_day(now));
         if ahead > self.config.max_drift && self.warns_at <= now {
@@ -216,7 +231,22 @@ impl<E: Engine> CausalReplica<E> {
         let is_owner = self.layout.owners(0).survivors().any(|owner| owner == from);
         let rounds = self.exchange.first + 1..=self.exchange.round;
         let Some(peer) = self.exchange.peers.get_mut(&from) else { return };
-        peer.answered = peer.answered.max(answers.filter(|it| rounds.contains(it)).unwrap_or(0));
+        let answers = answers.filter(|round| rounds.contains(round) && *round > peer.answered);
+        let is_among = |known: &VectorClock| writes.as_ref().is_some_and(|it| it.includes(known));
+        let has_fewer = peer.writes.as_ref().is_some_and(|known| !is_among(known))
+            && !mutant!(CAUSAL_959_FRONTIER_OF_A_PEER_NEVER_FALLS);
+        let has_forgotten = writes.is_some() && !is_among(&self.progress.stable);
+        self.comparisons.confirm(from, is_among);
+        peer.is_doubted = answers.is_none() && (peer.is_doubted || has_fewer);
+        if let Some(round) = answers {
+            peer.answered = round;
+            self.progress.is_unsure &= writes.is_none();
+            // The writes that the peer has lost may never arrive, so nothing waits for them.
+            if has_fewer {
+                (peer.writes, peer.handed_over, self.exchange.sync.1) = (None, None, None);
+                self.sweep.ask_again();
+            }
+        }
         if let Some(writes) = writes {
             peer.writes.get_or_insert_default().merge(&writes);
             if is_sealed {
@@ -230,6 +260,9 @@ impl<E: Engine> CausalReplica<E> {
         if is_ahead && self.questions.last_round() > 0 && self.exchange.fetch_at <= now {
             self.fetch(from, now, out);
         }
+        if has_forgotten {
+            self.tell(from, &Note::Forgotten(self.progress.stable.clone()), out);
+        }
         if asks.is_some() {
             self.send_frontier(from, None, asks, out);
         }
@@ -239,6 +272,7 @@ impl<E: Engine> CausalReplica<E> {
 
     /// Draws the conclusions from a new frontier of this replica or of a peer.
     pub(super) fn frontiers_changed(&mut self, now: Instant, out: &mut Out<Node<E>>) {
+        self.progress.names_keyspace = !self.has_older_peers.get();
         if self.serves() {
             for own in self.progress.applied.newest() {
                 let has = |peer: &Peer| peer.writes.as_ref().map_or(0, |it| it.get(own.node));
@@ -257,6 +291,7 @@ impl<E: Engine> CausalReplica<E> {
         }
         self.answer_due(now, out);
         self.finish_sweep(now, out);
+        self.continue_comparisons(now, out);
         self.plan_round(now);
     }
 
@@ -265,8 +300,8 @@ impl<E: Engine> CausalReplica<E> {
         if self.exchange.wakes.is_some() {
             return;
         }
-        let must_prune = !self.pruned.includes(&self.progress.stable);
-        if must_prune || self.exchange.peers.keys().any(|peer| self.must_ask(*peer)) {
+        let has_work = self.has_prunable_writes() || self.progress.is_unsure;
+        if has_work || self.exchange.peers.keys().any(|peer| self.must_ask(*peer)) {
             self.exchange.wakes = Some(now + ROUND);
         }
     }
@@ -276,6 +311,8 @@ impl<E: Engine> CausalReplica<E> {
         peer.writes.as_ref() != Some(&self.summary.frontier)
             || peer.answered <= self.exchange.sync.0.max(self.questions.last_round())
             || self.layout.is_copying()
+            || peer.is_doubted
+            || self.may_differ(id)
     }
 
     /// Begins a round, if it is due.
@@ -287,7 +324,11 @@ impl<E: Engine> CausalReplica<E> {
         for to in self.exchange.peers.keys().filter(|peer| self.must_ask(**peer)) {
             self.send_frontier(*to, Some(self.exchange.round), None, out);
         }
+        self.progress.is_unsure &= self.exchange.round <= self.exchange.first + UNSURE_ROUNDS;
         let anywhere = self.exchange.anywhere();
+        if self.exchange.all_answered_in_epoch() {
+            self.progress.forgotten = only(&self.progress.forgotten, |dot| anywhere.contains(dot));
+        }
         let expected = std::mem::replace(&mut self.exchange.expected, anywhere);
         let frontier = &self.summary.frontier;
         let is_ahead = |peer: &Peer| peer.writes.as_ref().is_some_and(|it| !frontier.includes(it));
@@ -325,8 +366,14 @@ impl<E: Engine> CausalReplica<E> {
             self.store.checked(logged).flatten().map(|update| (update.version.stamp, update))
         };
         let known = |own: Dot| Dot { counter: known.get(own.node), ..own };
-        let mut heads: BTreeMap<_, _> =
-            self.progress.applied.newest().map(known).filter_map(after).collect();
+        let mut heads = BTreeMap::new();
+        for last in self.progress.applied.newest().filter(|own| known(*own) < *own).map(known) {
+            let Some((stamp, update)) = after(last) else {
+                let write = Dot { counter: last.counter + 1, ..last };
+                return self.tell(to, &Note::NotLogged(write), out);
+            };
+            heads.insert(stamp, update);
+        }
         let (mut updates, mut bytes) = (Vec::new(), 0);
         while updates.len() < FETCHED && bytes < MESSAGE_BYTES {
             let Some((_, update)) = heads.pop_first() else { break };
@@ -338,25 +385,6 @@ impl<E: Engine> CausalReplica<E> {
             let wants = if heads.is_empty() { Reply::Frontier } else { Reply::Fetch };
             self.send(Ticket(0), to, CausalMessage::Updates { updates, wants }, out);
         }
-    }
-
-    /// Removes stable writes from the log.
-    pub(super) fn prune(&mut self, out: &mut Out<Node<E>>) {
-        let lacking = |stable: Dot| {
-            (self.pruned.get(stable.node) + 1..=stable.counter)
-                .map(move |counter| Dot { counter, ..stable })
-        };
-        let dots: Vec<Dot> = self.progress.stable.newest().flat_map(lacking).take(PRUNED).collect();
-        if dots.is_empty() {
-            return;
-        }
-        let mut records = Records::default();
-        for dot in dots {
-            records.prune(dot);
-            self.pruned.insert(dot);
-        }
-        records.floor(&self.pruned, &self.progress.collected);
-        self.journal(records.entry(), None, out);
     }
 }
 

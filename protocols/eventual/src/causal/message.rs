@@ -1,5 +1,6 @@
 //! What the replicas of a causal keyspace send to each other, and its bytes. A change here needs a new version of the format.
 
+use super::note::{NOTE, Note};
 use crate::wire::{complete, unknown};
 use bytes::Bytes;
 use quorate_base::NodeId;
@@ -35,7 +36,7 @@ pub enum CausalMessage {
         /// The key of the first record; empty for the first page.
         start: Bytes,
     },
-    /// The answer to [`CausalMessage::AskPage`].
+    /// The answer to [`CausalMessage::AskPage`]. A page of the view `u64::MAX` is a message about a copy or a comparison instead.
     Page(CopiedPage),
 }
 
@@ -90,7 +91,10 @@ impl fmt::Debug for CausalMessage {
             }
             CausalMessage::Fetch { known } => write!(f, "Fetch after {known}"),
             CausalMessage::AskPage { start, .. } => write!(f, "AskPage from {start:?}"),
-            CausalMessage::Page(page) => write!(f, "Page of {} records", page.records.len()),
+            CausalMessage::Page(page) => match (page.view == NOTE).then(|| Note::decode(page)) {
+                Some(Ok(note)) => note.fmt(f),
+                Some(Err(_)) | None => write!(f, "Page of {} records", page.records.len()),
+            },
         }
     }
 }
@@ -148,7 +152,11 @@ impl CausalMessage {
             5 => {
                 let (view, (start, rest)) = Binary::read_from(from)?;
                 let records = from.list(<(Bytes, Bytes)>::read_from)?;
-                CausalMessage::Page(CopiedPage { view, start, records, rest })
+                let page = CopiedPage { view, start, records, rest };
+                if view == NOTE {
+                    Note::decode(&page)?;
+                }
+                CausalMessage::Page(page)
             }
             other => return Err(unknown(other, 5)),
         };

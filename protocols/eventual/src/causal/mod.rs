@@ -2,25 +2,33 @@
 //!
 //! # The rules
 //!
-//! 1. Each replica has an *actor id* that no other replica ever had. A write has a number among the writes of its actor, and names its *past*: all writes
-//!    that its replica had.
+//! 1. Each run of a replica has a random *actor id*, because a replica cannot know whether its disk has its last writes. A write has a number among the
+//!    writes of its actor, and names its *past*: all writes that its replica had. It leaves out what the previous write of its actor has named.
 //! 2. A replica applies a write when it has the whole past. So one number for each actor describes what a replica has: its *frontier*.
 //! 3. A write is visible, answered and sent when it is on the local disk.
 //! 4. A write stays in a log on disk until all replicas have confirmed it. The write is then *stable*. A replica that lacks writes fetches them from any peer.
+//!    If the logs no longer have them, it merges a copy of a peer's keys with its own.
 //! 5. A question waits until the frontier includes the dependencies of its session. The answer names the writes that are not stable, so tokens stay small.
 //! 6. A write keeps what its session had seen in other keyspaces. Whoever reads the key takes these dependencies over.
 //! 7. Replicas work together only within one epoch of the layout. Tokens name the epoch, so a former replica that missed its removal cannot answer.
 //!
-//! `questions.rs` answers clients, `exchange.rs` replicates writes, `moves.rs` adds and removes replicas, and `sweep.rs` frees the space of deleted keys.
+//! `questions.rs` answers clients, `exchange.rs` replicates writes, `log.rs` bounds the log, `catch_up.rs` makes copies, `compare.rs` compares keys,
+//! `moves.rs` adds and removes replicas, and `sweep.rs` frees the space of deleted keys.
 
+mod catch_up;
+mod compare;
 mod exchange;
+mod log;
 mod message;
 mod moves;
+mod note;
 mod progress;
 mod questions;
 mod records;
 mod sweep;
+mod versions;
 
+pub(crate) use log::LEAST_LOG_LIMIT;
 pub(crate) use message::{CAUSAL, clock, dependencies, put_clock, put_dependencies};
 pub use message::{CausalMessage, CopiedPage, Frontier, Reply};
 pub use progress::Progress;
@@ -31,15 +39,29 @@ use crate::replica::Start;
 use crate::storage::{Store, layout_entry, read};
 use crate::{KeyState, Node, Upkeep, Value};
 use bytes::Bytes;
-use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
+use note::{NOTE, Note};
+use quorate_base::{Dice, Instant, NodeId, Out, Ticket, mutant};
 use quorate_causal::{Dependencies, HoldBack, Update};
 use quorate_clock::{Dot, HybridClock, HybridStamp, VectorClock};
 use quorate_engine::{Engine, EngineError};
 use quorate_quorum::{Config, Usage};
 use quorate_ring::Layout;
-use records::{Content, Floor, Identity, Records, Summary};
+use records::{Content, Floor, Identity, Marks, Records, Summary};
+use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 use std::time::Duration;
+use versions::{has_version, without_versions};
+
+/// The actor ids of runs. Each takes five bytes of a token. Older builds use smaller ids.
+const ACTORS: Range<u64> = 1 << 28..1 << 35;
+
+/// The writes that a replica has made since its start.
+struct Run {
+    actor: NodeId,
+    /// The writes that the replica has applied since its last own one, with that one.
+    news: VectorClock,
+}
 
 /// An entry of the journal that is not durable yet.
 struct Pending {
@@ -66,8 +88,15 @@ pub(crate) struct CausalReplica<E: Engine> {
     identity: Option<Identity>,
     /// Describes all writes in the journal, also those that are not durable yet.
     summary: Summary,
-    /// The last write of each actor that has left the log.
-    pruned: VectorClock,
+    /// `None` until the replica makes a write.
+    run: Option<Run>,
+    marks: Marks,
+    log: log::Log,
+    /// The bytes that the log may take, however small the keys are.
+    least_log_limit: u64,
+    /// Some peer may run a build that knows no copies and no comparisons.
+    pub has_older_peers: Cell<bool>,
+    dice: Dice,
     /// The durable writes, which are the ones that clients see.
     progress: Progress,
     pending: VecDeque<Pending>,
@@ -77,6 +106,8 @@ pub(crate) struct CausalReplica<E: Engine> {
     questions: questions::Questions,
     exchange: exchange::Exchange,
     moves: moves::Moves<E::View>,
+    catch_up: catch_up::CatchUp<E::View>,
+    comparisons: compare::Comparisons,
     sweep: sweep::Sweep,
     /// When the next warning about a wrong clock may be given.
     warns_at: Instant,
@@ -86,7 +117,11 @@ pub(crate) struct CausalReplica<E: Engine> {
 
 impl<E: Engine> CausalReplica<E> {
     /// Starts a replica under `known` or under its stored layout, whichever is newer. [`CausalReplica::adopt`] must be called next.
-    pub fn start(start: Start<E>, keyspace: u64, known: &Layout) -> Result<Self, EngineError> {
+    pub fn start(
+        start: Start<E>,
+        (keyspace, least_log_limit): (u64, u64),
+        known: &Layout,
+    ) -> Result<Self, EngineError> {
         let Start { config, upkeep, engine, applied, tail, mut dice } = start;
         let store = Store::open(engine, applied)?;
         for entry in &tail {
@@ -98,7 +133,11 @@ impl<E: Engine> CausalReplica<E> {
             layout: stored.unwrap_or_else(|| known.clone()),
             identity: Identity::read(&store.view())?,
             summary: Summary::default(),
-            pruned: Default::default(),
+            run: None,
+            marks: Marks::default(),
+            log: Default::default(),
+            least_log_limit,
+            has_older_peers: Cell::new(false),
             progress: Progress::new(keyspace),
             pending: VecDeque::new(),
             changed: BTreeMap::new(),
@@ -106,13 +145,17 @@ impl<E: Engine> CausalReplica<E> {
             questions: Default::default(),
             exchange: exchange::Exchange::new(dice.next_u64()),
             moves: Default::default(),
+            catch_up: catch_up::CatchUp::resume(&store.view())?,
+            comparisons: Default::default(),
             sweep: Default::default(),
             warns_at: Instant(0),
             cautious: config.origin,
             config,
             upkeep,
             store,
+            dice,
         };
+        replica.progress.is_unsure = true;
         if replica.is_complete() {
             replica.load();
         }
@@ -125,10 +168,12 @@ impl<E: Engine> CausalReplica<E> {
         self.summary = self.store.checked(Summary::read(&view)).unwrap_or_default();
         let Floor { pruned, collected } =
             self.store.checked(Floor::read(&view)).unwrap_or_default();
-        let (applied, stable) = (self.summary.frontier.clone(), pruned.clone());
-        let has_elsewhere = records::has_elsewhere(&view);
-        self.progress = Progress { applied, stable, collected, has_elsewhere, ..self.progress };
-        self.pruned = pruned;
+        self.marks = self.store.checked(Marks::read(&view)).unwrap_or_default();
+        self.progress.show(self.summary.frontier.clone(), &self.marks.covered);
+        (self.progress.stable, self.progress.collected) = (pruned.clone(), collected);
+        self.progress.has_elsewhere = records::has_elsewhere(&view);
+        self.comparisons.floor = self.summary.frontier.clone();
+        self.load_log(pruned);
     }
 
     pub fn store(&self) -> &Store<E> {
@@ -174,8 +219,8 @@ impl<E: Engine> CausalReplica<E> {
             let Some(Pending { entry, update, .. }) = self.pending.pop_front() else { break };
             self.store.apply(&entry).expect("this replica has written the entry");
             let Some(update) = update else { continue };
-            self.progress.applied.insert(update.version.dot);
-            if self.identity.is_some_and(|it| it.actor == update.version.dot.node) {
+            self.progress.show_write(&update);
+            if self.is_own(&update) {
                 own.push(update);
             } else {
                 (oldest, writes) = (oldest.or(Some(update.version.stamp.wall)), writes + 1);
@@ -188,7 +233,11 @@ impl<E: Engine> CausalReplica<E> {
             out.event(Event::Replicated { writes, lag });
         }
         self.push(own, out);
+        if self.summary.is_short && self.has_older_peers.get() {
+            self.commit(Records::default(), Vec::new(), None, now, out);
+        }
         self.continue_move(now, out);
+        self.continue_catch_up(now, out);
         self.frontiers_changed(now, out);
     }
 
@@ -196,7 +245,9 @@ impl<E: Engine> CausalReplica<E> {
     pub fn wake(&mut self, now: Instant, out: &mut Out<Node<E>>) {
         self.answer_due(now, out);
         self.continue_move(now, out);
+        self.continue_catch_up(now, out);
         self.continue_exchange(now, out);
+        self.continue_comparisons(now, out);
         self.continue_sweep(now, out);
     }
 
@@ -204,7 +255,7 @@ impl<E: Engine> CausalReplica<E> {
     pub fn wakes(&self) -> Option<Instant> {
         let times =
             [self.questions.wakes(), self.exchange.wakes, self.next_copy(), self.sweep.wakes];
-        times.into_iter().flatten().min()
+        times.into_iter().chain([self.next_catch_up(), self.comparisons.wakes()]).flatten().min()
     }
 
     /// Handles a message of the current epoch.
@@ -220,8 +271,23 @@ impl<E: Engine> CausalReplica<E> {
         }
         match message {
             CausalMessage::Frontier(frontier) => self.confirmed(from, frontier, now, out),
-            CausalMessage::Page(page) => self.store_page(from, page, now, out),
+            CausalMessage::Page(page) if page.view != NOTE => self.store_page(from, page, now, out),
             _ if !self.is_complete() => {}
+            CausalMessage::Page(page) => match Note::decode(&page) {
+                Ok(Note::Forgotten(stable)) => {
+                    self.progress
+                        .forgotten
+                        .merge(&progress::beyond(&stable, &self.summary.frontier));
+                }
+                Ok(Note::NotLogged(write)) => self.begin_catch_up(from, write, now),
+                Ok(Note::AskKeys(question)) => self.send_keys(from, question, now, out),
+                Ok(Note::Keys(answer)) => {
+                    self.store_keys(&answer, now, out);
+                    self.hold_keys(from, answer);
+                    self.continue_comparisons(now, out);
+                }
+                Err(_) => {}
+            },
             CausalMessage::Updates { updates, wants } => {
                 self.receive_updates(from, updates, wants, now, out)
             }
@@ -239,6 +305,23 @@ impl<E: Engine> CausalReplica<E> {
         let state = self.store.checked(read(&view, key)).flatten();
         let elsewhere = self.store.checked(self.progress.elsewhere(&view, key, state.is_some()));
         Stored { state, elsewhere: elsewhere.unwrap_or_default() }
+    }
+
+    /// The actor id of this run.
+    fn actor(&mut self) -> NodeId {
+        while self.run.is_none() {
+            let mut actor = NodeId(ACTORS.start + self.dice.below(ACTORS.end - ACTORS.start));
+            let is_new = self.summary.frontier.get(actor) == 0;
+            if mutant!(CAUSAL_955_ACTOR_OF_ALL_RUNS) || mutant!(CAUSAL_942_SENT_BEFORE_DISK) {
+                actor = self.identity.map_or(actor, |identity| identity.actor);
+            }
+            self.run = is_new.then(|| Run { actor, news: self.summary.frontier.clone() });
+        }
+        self.run.as_ref().expect("the loop has ended").actor
+    }
+
+    fn is_own(&self, update: &Update) -> bool {
+        self.run.as_ref().is_some_and(|run| run.actor == update.version.dot.node)
     }
 
     /// A stamp above those of all writes that this replica has. Causal order needs that, however wrong the clock of another replica is.
@@ -259,7 +342,7 @@ impl<E: Engine> CausalReplica<E> {
         now: Instant,
         out: &mut Out<Node<E>>,
     ) -> Dot {
-        let mut past = self.summary.frontier.clone();
+        let mut past = std::mem::take(&mut self.run.as_mut().expect("the stamp has an actor").news);
         let dot = Dot { node: stamp.node, counter: past.get(stamp.node) + 1 };
         if mutant!(CAUSAL_940_PAST_OF_ONE_ACTOR) {
             past = Default::default();
@@ -284,8 +367,16 @@ impl<E: Engine> CausalReplica<E> {
         out: &mut Out<Node<E>>,
     ) {
         let (key, Content { delta, mut elsewhere }) = (update.key.clone(), content);
-        let mut state = known.state.clone().unwrap_or_else(|| delta.clone());
-        state.merge(&delta);
+        let (dot, stamp) = (update.version.dot, update.version.stamp);
+        // A replica that had forgotten a deletion may have added to a version whose tombstone is gone here.
+        let is_deleted = |version| {
+            version != stamp
+                && version <= self.marks.collected
+                && !has_version(&known.state, version)
+        };
+        let delta = without_versions(delta, is_deleted);
+        let mut state = known.state.clone().or_else(|| delta.clone());
+        state.iter_mut().zip(&delta).for_each(|(state, delta)| state.merge(delta));
         // A write that replaces the whole value replaces its dependencies, too.
         if state != delta {
             elsewhere.merge(&known.elsewhere);
@@ -293,31 +384,68 @@ impl<E: Engine> CausalReplica<E> {
         if mutant!(CAUSAL_944_DEPENDENCIES_STAY_BEHIND) {
             elsewhere = Dependencies::default();
         }
-        let summary = &mut self.summary;
-        let usage = summary.usage.plus(Usage::of(&key, Some(&state)));
-        summary.usage = usage.minus(Usage::of(&key, known.state.as_ref()));
-        summary.frontier.insert(update.version.dot);
-        let is_own = self.identity.is_some_and(|it| it.actor == update.version.dot.node);
-        if is_own || !mutant!(CAUSAL_943_OWN_CLOCK_ONLY) {
-            summary.newest = summary.newest.max(update.version.stamp);
+        self.summary.frontier.insert(dot);
+        self.run.iter_mut().for_each(|run| run.news.insert(dot));
+        if self.is_own(&update) || !mutant!(CAUSAL_943_OWN_CLOCK_ONLY) {
+            self.summary.newest = self.summary.newest.max(stamp);
         }
         let mut records = Records::default();
-        records.state(&key, Some(&state));
-        if !elsewhere.is_empty() || !known.elsewhere.is_empty() {
-            self.progress.has_elsewhere = true;
-            records.elsewhere(&key, &elsewhere);
+        let changed = self.change(key, &known, Stored { state, elsewhere }, &mut records);
+        self.count_logged(records.log(&update));
+        if dot.counter == 1 && update.past != VectorClock::default() {
+            self.marks.covered.merge(&update.past);
+            records.marks(&self.marks);
         }
-        records.log(&update);
-        records.summary(&self.summary);
-        let ticket = self.journal(records.entry(), Some(update), out);
-        if crate::replica::may_end(&state) {
-            self.sweep.keys_changed(now + self.upkeep.step);
-            self.sweep.awaits = ticket;
-        }
-        self.changed.insert(key, (ticket, Stored { state: Some(state), elsewhere }));
+        self.commit(records, [changed], Some(update), now, out);
         if std::mem::take(&mut self.exchange.must_prune) {
             self.prune(out);
         }
+    }
+
+    /// Adds the new state of a key to an entry. If the key goes, its dependencies join those of collected tombstones.
+    fn change(
+        &mut self,
+        key: Bytes,
+        known: &Stored,
+        mut new: Stored,
+        records: &mut Records,
+    ) -> (Bytes, Stored) {
+        let usage = self.summary.usage.plus(Usage::of(&key, new.state.as_ref()));
+        self.summary.usage = usage.minus(Usage::of(&key, known.state.as_ref()));
+        records.state(&key, new.state.as_ref());
+        if new.state.is_none() {
+            if !known.elsewhere.is_empty() {
+                records.elsewhere(&key, &Dependencies::default());
+                self.progress.collected.merge(&known.elsewhere);
+            }
+            new.elsewhere = self.progress.collected.clone();
+        } else if !new.elsewhere.is_empty() || !known.elsewhere.is_empty() {
+            self.progress.has_elsewhere = true;
+            records.elsewhere(&key, &new.elsewhere);
+        }
+        (key, new)
+    }
+
+    /// Adds an entry that changes keys to the journal, together with the summary.
+    fn commit(
+        &mut self,
+        mut records: Records,
+        changed: impl IntoIterator<Item = (Bytes, Stored)>,
+        update: Option<Update>,
+        now: Instant,
+        out: &mut Out<Node<E>>,
+    ) -> Ticket {
+        let pruned = Some(&self.log.pruned).filter(|_| !self.has_older_peers.get());
+        records.summary(&mut self.summary, pruned);
+        let ticket = self.journal(records.entry(), update, out);
+        for (key, stored) in changed {
+            if stored.state.as_ref().is_some_and(crate::replica::may_end) {
+                self.sweep.keys_changed(now + self.upkeep.step);
+                self.sweep.awaits = ticket;
+            }
+            self.changed.insert(key, (ticket, stored));
+        }
+        ticket
     }
 
     fn journal(
@@ -350,6 +478,13 @@ impl<E: Engine> CausalReplica<E> {
 
     fn cautious_time(&self, now: Instant) -> Duration {
         self.cautious + now.since(Instant(0))
+    }
+
+    /// Sends a note, unless the peer may run a build that knows none.
+    fn tell(&self, to: NodeId, note: &Note, out: &mut Out<Node<E>>) {
+        if !self.has_older_peers.get() {
+            self.send(Ticket(0), to, note.encode(), out);
+        }
     }
 
     fn time_of_day(&self, now: Instant) -> Duration {

@@ -1,6 +1,6 @@
 //! Adds replicas to a causal keyspace, and removes them.
 //!
-//! 1. A *joining* replica deletes what it has, takes a new actor id, and copies one view of an owner's engine, with the log. It answers no client until the
+//! 1. A *joining* replica deletes what it has, and copies one view of an owner's engine, with the log. It answers no client until the
 //!    move has ended.
 //! 2. A *leaving* replica takes writes until all joining replicas have their copies. Then it *seals* itself: it records that it takes no more writes.
 //! 3. The move ends when each next owner has everything that the leaving replicas had when they were sealed.
@@ -15,7 +15,7 @@ use quorate_ring::Phase;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The number of actor ids of each epoch: more than the current and the next owners together.
+/// The number of identities of each epoch: more than the current and the next owners together.
 const ACTORS: u64 = 16;
 /// The time after which a question for a page is repeated. It doubles with each attempt.
 const PATIENCE: Duration = Duration::from_millis(100);
@@ -82,10 +82,15 @@ impl<E: Engine> CausalReplica<E> {
         self.layout.owners(0).survivors().any(|owner| owner == self.config.id)
     }
 
+    /// True while the replica merges a copy, and shows nothing.
+    pub(super) fn is_merging(&self) -> bool {
+        self.catch_up.merges() && !mutant!(CAUSAL_958_ANSWERS_DURING_A_MERGE)
+    }
+
     /// True if the replica answers reads.
     pub(super) fn serves(&self) -> bool {
         let is_early = mutant!(CAUSAL_950_JOINING_REPLICA_ANSWERS) && self.identity.is_some();
-        self.is_complete() && self.is_owner() || is_early
+        self.is_complete() && self.is_owner() && !self.is_merging() || is_early
     }
 
     /// True if the replica answers reads and takes writes.
@@ -133,18 +138,23 @@ impl<E: Engine> CausalReplica<E> {
         if !keeps_state {
             self.identify(Identity { actor, is_complete: false, sealed: None }, out);
             self.moves.step = Some(Step::Clear(Bytes::new()));
-            self.progress = Progress { epoch, ..Progress::new(self.progress.keyspace) };
-            (self.summary, self.pruned) = Default::default();
+            self.progress = Progress::new(self.progress.keyspace);
+            self.progress.epoch = epoch;
+            (self.summary, self.run, self.marks, self.log) = Default::default();
         } else if self.identity.is_none() {
             self.load();
             self.identify(Identity { actor, is_complete: true, sealed: None }, out);
         }
+        self.catch_up.interrupt(keeps_state, out.last_ticket());
     }
 
     fn identify(&mut self, identity: Identity, out: &mut Out<Node<E>>) {
         self.identity = Some(identity);
         let mut records = Records::default();
         records.identity(identity);
+        if !identity.is_complete && self.catch_up.merges() {
+            records.merging(None);
+        }
         self.moves.written = self.journal(records.entry(), None, out);
     }
 
@@ -228,7 +238,7 @@ impl<E: Engine> CausalReplica<E> {
         start: Bytes,
         out: &mut Out<Node<E>>,
     ) {
-        if !self.is_durable(self.moves.written) {
+        if !self.is_durable(self.moves.written) || self.catch_up.merges() {
             return;
         }
         let newest = || (self.store.applied(), self.store.view());

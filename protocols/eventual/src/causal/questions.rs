@@ -128,6 +128,10 @@ impl<E: Engine> CausalReplica<E> {
         out: &mut Out<Node<E>>,
     ) -> Option<Blocked> {
         let (id, writes) = (blocked.question.id, blocked.question.ask.operation().is_some());
+        let is_early = self.is_merging() || self.progress.is_unsure_of(&blocked.demanded);
+        if is_early && blocked.deadline > now {
+            return Some(blocked);
+        }
         if !self.serves() || writes && self.is_sealed() {
             self.questions.answers.push_back((id, Told::Moved));
             return None;
@@ -225,14 +229,16 @@ impl<E: Engine> CausalReplica<E> {
         if let Some(refusal) = self.refusal(&operation, acks, exists, limits) {
             return (refusal, Dependencies::default(), None);
         }
-        let actor = self.identity.expect("a replica that serves has an identity").actor;
+        let actor = self.actor();
         let stamp = self.next_stamp(actor, now);
         let (delta, answer) =
             KeyState::<Value>::update(known.state.as_ref(), &operation, actor, stamp, time);
         let mut seen =
             if operation.is_blind() { Dependencies::default() } else { known.elsewhere.clone() };
         let Some(delta) = delta else {
-            seen.merge(&self.progress.depending_on(self.summary.frontier.newest()));
+            let heads =
+                self.summary.frontier.newest().filter(|it| !self.marks.covered.contains(*it));
+            seen.merge(&self.progress.depending_on(heads));
             return (Told::Answer(answer), seen, None);
         };
         elsewhere.replace(self.progress.keyspace, VectorClock::default());

@@ -1,7 +1,12 @@
 //! What a causal replica keeps in its engine, besides the states of keys. A change here needs a new version of the format.
 
 use super::message::{clock, dependencies, put_clock, put_dependencies, put_update, update};
-use crate::storage::{self, ELSEWHERE, IDENTITY, LOG, PRUNED, STATE, SUMMARY, prefixed, readable};
+use super::note::Source;
+use super::progress::beyond;
+use crate::storage::{
+    self, COPIED, ELSEWHERE, IDENTITY, LOG, MARKS, MERGING, PRUNED, STATE, SUMMARY, prefixed,
+    readable,
+};
 use crate::wire::{complete, encode_state, put_state, state};
 use crate::{KeyState, Value, read_range};
 use bytes::Bytes;
@@ -11,6 +16,9 @@ use quorate_clock::{Dot, HybridStamp, VectorClock};
 use quorate_crdt::{Binary, DecodeError, Input};
 use quorate_engine::{EngineError, EngineRead};
 use quorate_quorum::{KeyRange, Usage};
+
+/// The number of actors from which a summary may leave out those whose writes have all been pruned.
+const LONG_FRONTIER: usize = 32;
 
 /// What a write does to its key: the value of an [`Update`].
 pub(super) struct Content {
@@ -36,7 +44,7 @@ impl Content {
 /// Who a replica is. No other replica copies this record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Identity {
-    /// Numbers the writes of this replica.
+    /// Tells the epoch in which this replica joined. Older builds number its writes with it.
     pub actor: NodeId,
     /// False until a joining replica has copied the state of another one.
     pub is_complete: bool,
@@ -60,6 +68,8 @@ pub(super) struct Summary {
     pub usage: Usage,
     /// The greatest stamp.
     pub newest: HybridStamp,
+    /// The record leaves out the entries that the [`Floor`] has. An older build refuses such a record.
+    pub is_short: bool,
 }
 
 impl Summary {
@@ -68,9 +78,14 @@ impl Summary {
         let stored = read_record(view, &[SUMMARY], |from| {
             let frontier = clock(from)?;
             let usage = Usage { keys: u64::read_from(from)?, bytes: u64::read_from(from)? };
-            Ok(Summary { frontier, usage, newest: HybridStamp::read_from(from)? })
+            let newest = HybridStamp::read_from(from)?;
+            let is_short = from.remaining() > 0 && bool::read_from(from)?;
+            Ok(Summary { frontier, usage, newest, is_short })
         })?;
-        if let Some(stored) = stored {
+        if let Some(mut stored) = stored {
+            if stored.is_short {
+                stored.frontier.merge(&Floor::read(view)?.pruned);
+            }
             return Ok(stored);
         }
         read_range(view, &KeyRange::default()).try_fold(Summary::default(), |sum, pair| {
@@ -84,7 +99,7 @@ impl Summary {
 /// What a replica has forgotten.
 #[derive(Default)]
 pub(super) struct Floor {
-    /// The last write of each actor that has left the log.
+    /// The last write of each actor that is stable and has left the log.
     pub pruned: VectorClock,
     /// The dependencies of collected tombstones in other keyspaces.
     pub collected: Dependencies,
@@ -97,6 +112,49 @@ impl Floor {
         };
         Ok(read_record(view, &[PRUNED], decode)?.unwrap_or_default())
     }
+}
+
+/// What a replica knows of earlier actors and of collected tombstones.
+#[derive(Clone, Default)]
+pub(super) struct Marks {
+    /// The writes in the past of the first write of some actor. Whoever has that write has them, too.
+    pub covered: VectorClock,
+    /// The greatest stamp of a collected tombstone.
+    pub collected: HybridStamp,
+}
+
+impl Marks {
+    pub fn read(view: &impl EngineRead) -> Result<Marks, EngineError> {
+        Ok(read_record(view, &[MARKS], Marks::read_from)?.unwrap_or_default())
+    }
+
+    pub fn merge(&mut self, other: &Marks) {
+        self.covered.merge(&other.covered);
+        self.collected = self.collected.max(other.collected);
+    }
+
+    pub fn write_to(&self, into: &mut Vec<u8>) {
+        put_clock(&self.covered, into);
+        self.collected.write_to(into);
+    }
+
+    pub fn read_from(from: &mut Input<'_>) -> Result<Marks, DecodeError> {
+        Ok(Marks { covered: clock(from)?, collected: HybridStamp::read_from(from)? })
+    }
+}
+
+/// The source of a finished copy that is not merged yet.
+pub(super) fn merging(view: &impl EngineRead) -> Result<Option<Source>, EngineError> {
+    read_record(view, &[MERGING], Source::read_from)
+}
+
+/// The keys of a copy from `start` on, each with its encoded [`Content`]. The content is empty if the source lacks the key.
+pub(super) fn copied<'a>(
+    view: &'a impl EngineRead,
+    start: &[u8],
+) -> impl Iterator<Item = Result<(Bytes, Bytes), EngineError>> + 'a {
+    let pairs = view.range(&prefixed(COPIED, start), Some(&[COPIED + 1]));
+    pairs.map(|pair| pair.map(|(key, content)| (key.slice(1..), content)))
 }
 
 /// The dependencies of a key in other keyspaces.
@@ -113,24 +171,39 @@ pub(super) fn logged(view: &impl EngineRead, dot: Dot) -> Result<Option<Update>,
     read_record(view, &log_key(dot), update)
 }
 
-/// The records from `start` on that all replicas share: everything but the layout and the identity.
+/// The writes of one actor in the log, after the number `after` and up to `last`, each with the bytes that it takes.
+pub(super) fn logged_sizes<'a>(
+    view: &'a impl EngineRead,
+    after: u64,
+    last: Dot,
+) -> impl Iterator<Item = Result<(Dot, u64), EngineError>> + 'a {
+    let behind = |counter| [log_key(Dot { counter, ..last }), vec![0]].concat();
+    let range = || view.range(&behind(after), Some(&behind(last.counter)));
+    let size = move |(key, update): (Bytes, Bytes)| {
+        let counter = key.last_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        (Dot { counter, ..last }, (key.len() + update.len()) as u64)
+    };
+    (after < last.counter).then(range).into_iter().flatten().map(move |pair| pair.map(size))
+}
+
+/// The records from `start` on that all replicas share: everything but the layout, the identity and an unmerged copy.
 pub(super) fn shared<'a>(
     view: &'a impl EngineRead,
     start: &[u8],
 ) -> impl Iterator<Item = Result<(Bytes, Bytes), EngineError>> + 'a {
     let is_own = |pair: &Result<(Bytes, Bytes), _>| matches!(pair, Ok((key, _)) if !is_shared(key));
-    view.range(start, None).filter(move |pair| !is_own(pair))
+    view.range(start.min(&[COPIED]), Some(&[COPIED])).filter(move |pair| !is_own(pair))
 }
 
 pub(super) fn is_shared(key: &[u8]) -> bool {
-    matches!(key.first(), Some(&(STATE | ELSEWHERE | LOG | SUMMARY | PRUNED)))
+    matches!(key.first(), Some(&(STATE | ELSEWHERE | LOG | SUMMARY | PRUNED | MARKS)))
 }
 
 fn log_key(dot: Dot) -> Vec<u8> {
     [&[LOG][..], &dot.node.0.to_be_bytes(), &dot.counter.to_be_bytes()].concat()
 }
 
-fn whole<T>(
+pub(super) fn whole<T>(
     bytes: &Bytes,
     decode: impl FnOnce(&mut Input<'_>) -> Result<T, DecodeError>,
 ) -> Result<T, DecodeError> {
@@ -181,20 +254,44 @@ impl Records {
         }
     }
 
-    pub fn log(&mut self, update: &Update) {
-        self.put(&log_key(update.version.dot), |into| put_update(update, into));
+    /// Returns the bytes that the write takes in the log.
+    pub fn log(&mut self, update: &Update) -> u64 {
+        let (key, mut value) = (log_key(update.version.dot), Vec::new());
+        put_update(update, &mut value);
+        self.set(&key, Some(&value));
+        (key.len() + value.len()) as u64
     }
 
     pub fn prune(&mut self, dot: Dot) {
         self.set(&log_key(dot), None);
     }
 
-    pub fn summary(&mut self, summary: &Summary) {
+    /// Each write has this record, so a long frontier leaves out the entries of `pruned`, if that is given.
+    pub fn summary(&mut self, summary: &mut Summary, pruned: Option<&VectorClock>) {
+        let pruned = pruned.filter(|_| summary.frontier.newest().nth(LONG_FRONTIER).is_some());
+        let short = pruned.map(|pruned| beyond(&summary.frontier, pruned));
+        summary.is_short = short.is_some();
         self.put(&[SUMMARY], |into| {
-            put_clock(&summary.frontier, into);
+            put_clock(short.as_ref().unwrap_or(&summary.frontier), into);
             (summary.usage.keys, summary.usage.bytes).write_to(into);
             summary.newest.write_to(into);
+            short.iter().for_each(|_| true.write_to(into));
         });
+    }
+
+    pub fn marks(&mut self, marks: &Marks) {
+        self.put(&[MARKS], |into| marks.write_to(into));
+    }
+
+    pub fn copied(&mut self, key: &[u8], content: Option<&[u8]>) {
+        self.set(&prefixed(COPIED, key), content);
+    }
+
+    pub fn merging(&mut self, source: Option<&Source>) {
+        match source {
+            Some(source) => self.put(&[MERGING], |into| source.write_to(into)),
+            None => self.set(&[MERGING], None),
+        }
     }
 
     pub fn floor(&mut self, pruned: &VectorClock, collected: &Dependencies) {

@@ -10,7 +10,6 @@ use crate::replica::may_end;
 use crate::storage::read_range;
 use bytes::Bytes;
 use quorate_base::{Instant, Out, Ticket, mutant};
-use quorate_causal::Dependencies;
 use quorate_clock::VectorClock;
 use quorate_engine::Engine;
 use quorate_quorum::KeyRange;
@@ -49,6 +48,11 @@ impl Sweep {
     pub fn keys_changed(&mut self, at: Instant) {
         self.again = true;
         self.plan(at);
+    }
+
+    /// Lets the candidates wait for what the peers have now, because a peer has lost writes.
+    pub fn ask_again(&mut self) {
+        self.candidates.iter_mut().for_each(|candidates| candidates.theirs = None);
     }
 
     fn plan(&mut self, at: Instant) {
@@ -102,8 +106,9 @@ impl<E: Engine> CausalReplica<E> {
             *theirs = Some(self.exchange.anywhere());
         }
         let is_safe = theirs.as_ref().is_some_and(|theirs| self.summary.frontier.includes(theirs));
-        let is_due = |_: &mut _| is_safe || mutant!(CAUSAL_953_TOMBSTONE_GOES_EARLY);
-        let Some(Candidates { keys, .. }) = self.sweep.candidates.take_if(is_due) else { return };
+        let is_safe = is_safe || mutant!(CAUSAL_953_TOMBSTONE_GOES_EARLY);
+        let due = self.sweep.candidates.take_if(|_| is_safe && !self.catch_up.runs());
+        let Some(Candidates { keys, own, .. }) = due else { return };
         let (mut records, mut collected) = (Records::default(), Vec::new());
         for (key, state) in keys {
             let known = self.stored(&key);
@@ -111,21 +116,17 @@ impl<E: Engine> CausalReplica<E> {
                 continue;
             }
             if state.is_tombstone() {
-                records.state(&key, None);
-                if !known.elsewhere.is_empty() {
-                    records.elsewhere(&key, &Dependencies::default());
-                    self.progress.collected.merge(&known.elsewhere);
-                }
-                collected.push(key);
+                self.marks.collected = self.marks.collected.max(state.newest());
+                collected.push(self.change(key, &known, Stored::default(), &mut records));
             } else if self.layout.owners(0).next.first() == Some(&self.config.id) {
                 self.expire(key, &state, known, now, out);
             }
         }
         if !collected.is_empty() {
-            records.floor(&self.pruned, &self.progress.collected);
-            let ticket = self.journal(records.entry(), None, out);
-            let absent = Stored { state: None, elsewhere: self.progress.collected.clone() };
-            self.changed.extend(collected.into_iter().map(|key| (key, (ticket, absent.clone()))));
+            self.comparisons.floor.merge(&own);
+            records.floor(&self.log.pruned, &self.progress.collected);
+            records.marks(&self.marks);
+            self.commit(records, collected, None, now, out);
         }
         self.sweep.plan(now + self.upkeep.step);
     }
@@ -139,14 +140,14 @@ impl<E: Engine> CausalReplica<E> {
         now: Instant,
         out: &mut Out<Node<E>>,
     ) {
-        let Some(identity) = self.identity else { return };
-        let (stamp, time) = (self.next_stamp(identity.actor, now), self.time_of_day(now));
+        let actor = self.actor();
+        let (stamp, time) = (self.next_stamp(actor, now), self.time_of_day(now));
         let long_ago = self.cautious_time(now).saturating_sub(self.upkeep.tombstone_age);
         let delta = match state.value(long_ago) {
             None => Some(state.deletion()),
-            Some(value) => value.cleanup(long_ago).and_then(|cleanup| {
-                KeyState::update(Some(state), &cleanup, identity.actor, stamp, time).0
-            }),
+            Some(value) => value
+                .cleanup(long_ago)
+                .and_then(|cleanup| KeyState::update(Some(state), &cleanup, actor, stamp, time).0),
         };
         if let Some(delta) = delta {
             let content = Content { delta, elsewhere: known.elsewhere.clone() };

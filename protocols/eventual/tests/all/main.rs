@@ -1,6 +1,7 @@
 //! The laws of values on random histories, and a comparison with Redis.
 
 mod bytes;
+mod causal;
 mod conflicts;
 mod large_collections;
 mod laws;

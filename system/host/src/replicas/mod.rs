@@ -6,6 +6,7 @@
 //!
 //! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
 
+mod causal;
 mod cut;
 mod journal;
 mod thread;

@@ -1,7 +1,7 @@
 //! The thread that runs the replicas of all leaderless keyspaces of this member.
 
 use super::cut::{RecordedCut, put_head};
-use super::{Group, Inbox, Node, Opened, Published, Usage, Work, locked};
+use super::{Group, Inbox, Node, Opened, Published, Usage, Work, causal, locked};
 use crate::apply::Services;
 use crate::clock::{Clock, cautious_time_of_day, time_of_day};
 use crate::log_writer::Journal;
@@ -269,6 +269,7 @@ impl Worker {
         };
         let dice = Dice::new(self.thread.dice.next_u64());
         let rows = self.rows.get_or_insert_with(|| RowCache::new(ROW_CACHE_BYTES)).clone();
+        let has_older_peers = causal::has_older_peers(&self.thread.member);
         let Some(running) = self.node(opened.id, now) else { return self.waiting.push(opened) };
         let Opened { id, engine, applied, tail, last, generations } = opened;
         let (trimmed, engine) = (engine.synced(), rows.before(engine));
@@ -277,6 +278,7 @@ impl Worker {
             Ok(node) => running.turn = Turn::new(node),
             Err(error) => return self.services().fatal.stop(format!("{id}: {error}")),
         }
+        running.turn.protocol().expect_older_peers(has_older_peers);
         running.files = Some(Files {
             journaled: last,
             trimmed,
@@ -401,7 +403,9 @@ impl Worker {
         for (id, ticket) in durable {
             self.turn(id, std::iter::once(Input::Durable(ticket)), now);
         }
+        let has_older_peers = causal::has_older_peers(&self.thread.member);
         for (id, running) in &mut self.running {
+            running.turn.protocol().expect_older_peers(has_older_peers);
             running.publish();
             if let Some(record) = running.trim() {
                 let journal = Journal { group: *id, last: None, record, bytes: 32 };
@@ -419,6 +423,11 @@ impl Running {
 
     fn publish(&self) {
         let node = self.turn.protocol();
+        causal::report(
+            self.group.id,
+            self.group.published.load().progress.as_ref(),
+            node.progress(),
+        );
         self.group.published.store(Arc::new(Published {
             layout: node.layout().clone(),
             view: node.store().map(|store| store.view()),

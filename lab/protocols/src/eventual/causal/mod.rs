@@ -1,5 +1,6 @@
 //! Causal keyspaces in the laboratory: two of them on the same members, with sessions that move between members and keyspaces.
 
+mod older_copy;
 mod script;
 mod sessions;
 mod simulation;

@@ -8,7 +8,7 @@
 //! | `copying`, `cleaning`, `settled` | as in the stories of eventual keyspaces |
 //!
 //! Keys of `expect`: `idle`, whether all requests have their answers; `serves`, whether the replica answers reads; `unconfirmed`, the writes in its log;
-//! `finished`, which is an epoch or `no`; any other key has its text at that replica, `deleted` or `none`.
+//! `copies`, how often it has caught up by a copy; `finished`, which is an epoch or `no`; any other key has its text at that replica, `deleted` or `none`.
 
 use super::super::{EventualLab, ORIGIN, replica};
 use super::CausalKeyspaceLab;
@@ -23,6 +23,8 @@ use quorate_store::MemEngine;
 use std::time::Duration;
 
 const KEYSPACE: u64 = 1;
+/// A log has room for about five writes.
+const LOG_BYTES: u64 = 400;
 
 impl Scripted for CausalKeyspaceLab {
     type Protocol = Node<MemEngine>;
@@ -35,7 +37,8 @@ impl Scripted for CausalKeyspaceLab {
     fn start(first: &Layout, start: Start<'_, Node<MemEngine>>) -> Node<MemEngine> {
         let Start { node: id, journal, mut dice, now, .. } = start;
         let node = Node::new(id, NodeId(dice.next_u64()), ORIGIN, first.clone())
-            .of_causal_keyspace(KEYSPACE);
+            .of_causal_keyspace(KEYSPACE)
+            .with_least_log_limit(LOG_BYTES);
         node.with_replica(replica(id, journal, dice), now).expect("a readable journal")
     }
 
@@ -63,6 +66,7 @@ impl Scripted for CausalKeyspaceLab {
             ("idle", _) => node.is_idle().to_string(),
             ("serves", _) => node.progress().is_some().to_string(),
             ("unconfirmed", _) => node.progress()?.unconfirmed().to_string(),
+            ("copies", _) => node.progress()?.copies().to_string(),
             ("finished", _) => node.finished().map_or("no".to_owned(), |epoch| epoch.to_string()),
             (_, None) => "none".to_owned(),
             (_, Some(state)) => match state.value(ORIGIN) {

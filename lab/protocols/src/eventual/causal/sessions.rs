@@ -18,7 +18,7 @@ const HISTORY: u64 = 7;
 /// Keys whose values are unique, for the checkers of histories.
 const REGISTERS: [&str; 4] = ["a", "b", "c", "d"];
 /// Keys that are written, deleted and left to expire.
-const CHURNED: [&str; 3] = ["x", "y", "z"];
+pub const CHURNED: [&str; 3] = ["x", "y", "z"];
 /// The key that counts.
 pub const COUNTER: &str = "n";
 /// A client gives a request up after this time.

@@ -1,12 +1,13 @@
-//! Two causal keyspaces under all faults, while their replicas join, drain and are lost for good.
+//! Two causal keyspaces under all faults, while their replicas join, drain, start from older copies and are lost for good.
 
 use super::super::member::{Member, MemberEvent, MemberRequest};
 use super::super::operator::{Operator, first_layout};
+use super::older_copy::{OlderCopy, check_deletions, named_writes, start_from_older_copy};
 use super::sessions::{COUNTER, Sessions, keyspace_id, number};
 use super::{CausalKeyspaceLab, TwoKeyspaces};
 use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId};
-use quorate_causal::{Dependencies, Guarantees};
+use quorate_causal::Guarantees;
 use quorate_clock::VectorClock;
 use quorate_eventual::{
     Ask, Event, KeyState, Node, Question, Request, Told, Value, read, read_range,
@@ -15,10 +16,10 @@ use quorate_sim::oracles::Violation;
 use quorate_sim::plain::{PlainWorld, StartContext, Workload};
 use quorate_sim::swarm::Plan;
 use quorate_store::{KeyspaceKind, MemEngine, Phase};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-type World = PlainWorld<CausalKeyspaceLab>;
+pub type World = PlainWorld<CausalKeyspaceLab>;
 
 /// The client that plays group 0 and the operator.
 const OPERATOR: u64 = u64::MAX;
@@ -27,8 +28,9 @@ const BURST: usize = 12;
 
 /// The clients, the catalogues, and what the checks need.
 pub struct Load {
-    sessions: Sessions,
-    operators: [Operator; 2],
+    pub(super) sessions: Sessions,
+    pub(super) older_copy: OlderCopy,
+    pub(super) operators: [Operator; 2],
     has_operator: bool,
     /// The member that each client asks.
     homes: Vec<NodeId>,
@@ -38,9 +40,11 @@ pub struct Load {
     lags: Vec<Instant>,
     /// The clients whose sessions were served after the last fault.
     served: BTreeSet<u64>,
+    /// How often each replica had caught up by a copy when it was last looked at.
+    copies: BTreeMap<(NodeId, usize), u64>,
 }
 
-fn node(world: &World, id: NodeId, keyspace: usize) -> Option<&Node<MemEngine>> {
+pub fn node(world: &World, id: NodeId, keyspace: usize) -> Option<&Node<MemEngine>> {
     world.protocol(id).map(|member| &member.0[keyspace].node)
 }
 
@@ -64,7 +68,21 @@ fn disturb(world: &mut World) {
             world.count("lost members");
             world.retire(id);
         }
+        56..62 if world.plan.seed % 4 == 2 && has_faults && world.load.sessions.cut.is_none() => {
+            start_from_older_copy(world, id);
+        }
         _ => {}
+    }
+}
+
+/// Counts the copies that replicas have merged.
+fn count_copies(world: &mut World) {
+    for place @ (id, keyspace) in world.nodes().flat_map(|id| [(id, 0), (id, 1)]) {
+        let Some(progress) = node(world, id, keyspace).and_then(Node::progress) else { continue };
+        let copies = progress.copies();
+        if world.load.copies.insert(place, copies).unwrap_or(0) < copies {
+            world.count("copies");
+        }
     }
 }
 
@@ -74,6 +92,8 @@ fn operate(world: &mut World) {
     if world.peace.is_none() {
         disturb(world);
     }
+    check_deletions(world);
+    count_copies(world);
     let up: BTreeSet<u64> = world.nodes().filter(|id| world.is_up(*id)).map(|id| id.0).collect();
     for keyspace in 0..2 {
         for id in up.iter().copied().map(NodeId) {
@@ -118,7 +138,9 @@ fn ask(world: &mut World, client: u64, (id, keyspace): (NodeId, usize)) {
 
 /// Checks that some replica has on its disk what an answer names. The check needs all members up, and all their replicas complete.
 fn check_durable(world: &World, keyspace: usize, told: &Told) -> Result<(), Violation> {
-    let Told::InSession { seen, .. } = told else { return Ok(()) };
+    if world.load.older_copy.member.is_some() {
+        return Ok(());
+    }
     let mut durable = VectorClock::default();
     for id in world.nodes() {
         match node(world, id, keyspace).map(|node| (node.store(), node.progress())) {
@@ -127,8 +149,7 @@ fn check_durable(world: &World, keyspace: usize, told: &Told) -> Result<(), Viol
             None | Some((Some(_), None)) => return Ok(()),
         }
     }
-    let mut named = seen.get(keyspace_id(keyspace)).into_iter().flat_map(VectorClock::newest);
-    match named.find(|dot| dot.node != Dependencies::POSITION && !durable.contains(*dot)) {
+    match named_writes(keyspace, told).find(|dot| !durable.contains(*dot)) {
         Some(dot) => {
             Err(Violation::new("acknowledged-writes-survive", format!("{dot} is on no disk")))
         }
@@ -162,16 +183,32 @@ fn answered(world: &mut World, id: u64, told: Told) {
 fn at_rest(world: &World, keyspace: usize) -> Option<Vec<Vec<(Bytes, KeyState<Value>)>>> {
     let layout = Some(world.load.operators[keyspace].keyspace().layout());
     let layout = layout.filter(|layout| layout.phase == Phase::Settled)?;
+    let first = node(world, layout.nodes().pop_first()?, keyspace)?.progress()?.applied();
     let keys = |id: NodeId| {
         let node =
             node(world, id, keyspace).filter(|node| node.layout() == &layout && node.is_idle())?;
-        let is_known = node.progress()?.unconfirmed() == 0 && !world.member(id).gone;
+        let progress = node.progress().filter(|progress| progress.applied() == first)?;
+        let is_known = progress.unconfirmed() == 0 && !world.member(id).gone;
         let keys: Vec<_> =
             read_range(&node.store()?.view(), &Default::default()).flatten().collect();
         let may_end = |state: &KeyState<Value>| state.values().all(|(_, value)| value.expires());
         (is_known && !keys.iter().any(|(_, state)| may_end(state))).then_some(keys)
     };
     layout.nodes().into_iter().map(keys).collect()
+}
+
+/// Checks that the replicas have the same values. One may have collected a tombstone under a newer value that another one keeps.
+fn check_equal(replicas: &[Vec<(Bytes, KeyState<Value>)>]) -> Result<(), Violation> {
+    let values = |keys: &[(Bytes, KeyState<Value>)]| -> Vec<_> {
+        let value = |state: &KeyState<Value>| state.value(Duration::ZERO).map(|it| it.into_owned());
+        keys.iter().map(|(key, state)| (key.clone(), value(state))).collect()
+    };
+    match replicas.windows(2).find(|pair| values(&pair[0]) != values(&pair[1])) {
+        Some(pair) => {
+            Err(Violation::new("replicas-converge", format!("{:?} and {:?}", pair[0], pair[1])))
+        }
+        None => Ok(()),
+    }
 }
 
 impl Workload for CausalKeyspaceLab {
@@ -194,6 +231,8 @@ impl Workload for CausalKeyspaceLab {
             arrived: BTreeSet::new(),
             lags: vec![Instant(0); plan.nodes as usize],
             served: BTreeSet::new(),
+            older_copy: OlderCopy::default(),
+            copies: BTreeMap::new(),
         }
     }
 
@@ -211,6 +250,8 @@ impl Workload for CausalKeyspaceLab {
         match event {
             MemberEvent::Node(Event::Told { id, told }) => {
                 world.check(check_durable(world, keyspace, &told));
+                let is_new = world.load.older_copy.check_number(keyspace, &told);
+                world.check(is_new);
                 answered(world, id, told);
             }
             MemberEvent::Node(Event::WrongClock { .. } | Event::Replicated { .. }) => {}
@@ -251,35 +292,25 @@ impl Workload for CausalKeyspaceLab {
         }
     }
 
-    fn check(_world: &World, _node: NodeId) -> Result<(), Violation> {
-        Ok(())
+    fn check(world: &World, id: NodeId) -> Result<(), Violation> {
+        let mut all = (0..2).filter_map(|keyspace| node(world, id, keyspace)?.progress());
+        all.try_for_each(|progress| world.load.older_copy.check_progress(progress))
     }
 
     fn is_finished(world: &World) -> bool {
+        // A forgotten deletion may have met a write with an older stamp. Only the next comparison settles that.
+        let may_judge = |replicas: Vec<_>| {
+            world.load.older_copy.member.is_none() || check_equal(&replicas).is_ok()
+        };
         world.load.served.len() as u64 == world.plan.clients
-            && (0..2).all(|at| at_rest(world, at).is_some())
+            && (0..2).all(|at| at_rest(world, at).is_some_and(may_judge))
     }
 
     fn judge(world: &World) -> Result<(), Violation> {
         world.load.sessions.check()?;
         for keyspace in 0..2 {
             let replicas = at_rest(world, keyspace).expect("the run has finished");
-            // One replica may have collected a tombstone under a newer value that another replica keeps.
-            let values = |keys: &[(Bytes, KeyState<Value>)]| -> Vec<_> {
-                keys.iter()
-                    .map(|(key, state)| {
-                        (key.clone(), state.value(Duration::ZERO).map(|it| it.into_owned()))
-                    })
-                    .collect()
-            };
-            if let Some(pair) =
-                replicas.windows(2).find(|pair| values(&pair[0]) != values(&pair[1]))
-            {
-                return Err(Violation::new(
-                    "replicas-converge",
-                    format!("{:?} and {:?}", pair[0], pair[1]),
-                ));
-            }
+            check_equal(&replicas)?;
             let counter = replicas[0].iter().find(|(key, _)| key == COUNTER);
             let (count, additions) =
                 (number(counter.map(|it| &it.1)) as u64, world.load.sessions.additions[keyspace]);
