@@ -1,9 +1,12 @@
 //! The calls of Quorate's own API for guards, keyspaces, backups and members. Those for keys are in [`crate::data`].
 
+use prost::Message as _;
+use quorate_wire::BACKUP_GAPS_METADATA;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::backup_client::BackupClient;
 use quorate_wire::native::v1::cut_client::CutClient;
-use tonic::Streaming;
+use tonic::metadata::{BinaryMetadataValue, MetadataValue};
+use tonic::{Status, Streaming};
 
 use crate::call::Kind;
 use crate::{Client, Error};
@@ -111,5 +114,38 @@ impl Client {
             BackupClient::new(channel).save(request).await
         })
         .await
+    }
+
+    /// Like [`Client::backup_save`], but an eventual or a causal keyspace is saved as long as one replica of each key answers. After the last message,
+    /// [`Client::backup_gaps`] says what the backup may lack.
+    ///
+    /// # Errors
+    /// As [`Client::backup_save`].
+    pub async fn backup_save_available(
+        &self,
+        request: pb::BackupSaveRequest,
+    ) -> Result<Streaming<pb::BackupSaveResponse>, Error> {
+        self.call(Kind::Read, request, |channel, mut request| async move {
+            request
+                .metadata_mut()
+                .insert_bin(BACKUP_GAPS_METADATA, MetadataValue::from_bytes(b"1"));
+            BackupClient::new(channel).save(request).await
+        })
+        .await
+    }
+
+    /// The replicas that did not answer for a backup whose stream has ended. The `why` of each says which writes may be missing.
+    ///
+    /// # Errors
+    /// The end of the stream cannot be read.
+    pub async fn backup_gaps(
+        stream: &mut Streaming<pb::BackupSaveResponse>,
+    ) -> Result<Vec<pb::KeyspaceReplica>, Status> {
+        let trailers = stream.trailers().await?.unwrap_or_default();
+        let decode =
+            |value: &BinaryMetadataValue| pb::KeyspaceReplica::decode(value.to_bytes().ok()?).ok();
+        let gaps = trailers.get_all_bin(BACKUP_GAPS_METADATA).iter().map(decode);
+        gaps.collect::<Option<_>>()
+            .ok_or_else(|| Status::internal("the list of what the backup may lack is damaged"))
     }
 }

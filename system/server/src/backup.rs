@@ -4,15 +4,18 @@ use crate::cut::pace::Pace;
 use crate::cut::{Reader, Responses, Source};
 use crate::{ETCD_VERSION, errors};
 use bytes::Bytes;
+use prost::Message as _;
 use quorate_host::backup::{self, EventualWriter, Stopped};
-use quorate_host::eventual::Eventual;
-use quorate_host::{Failure, GroupId, View};
+use quorate_host::eventual::{Eventual, Gaps};
+use quorate_host::{Failure, GroupId, Host, View};
 use quorate_store::PARTITION_LEVEL;
+use quorate_wire::BACKUP_GAPS_METADATA;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::backup_client::BackupClient;
 use quorate_wire::native::v1::backup_server::Backup;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
 /// The most bytes of one message.
@@ -47,12 +50,18 @@ impl Backup for BackupService {
         let (pace, (sender, receiver)) = (Pace::new(host.clone()), mpsc::channel(1));
         match source {
             Source::Here(view) => tokio::task::spawn_blocking(move || strong(&view, pace, &sender)),
-            Source::Replicas(replicas) => tokio::spawn(async move {
-                if let Err(status) = leaderless(&replicas, pace, &sender).await {
-                    // The client may have gone away.
-                    let _ = sender.send(Err(status)).await;
-                }
-            }),
+            Source::Replicas(replicas) => {
+                let mut gaps =
+                    request.metadata().get_bin(BACKUP_GAPS_METADATA).map(|_| Gaps::default());
+                let host = host.clone();
+                tokio::spawn(async move {
+                    let failed = leaderless(&replicas, gaps.as_mut(), pace, &sender).await.err();
+                    if let Some(status) = failed.or_else(|| end_with_gaps(&host, &gaps?)) {
+                        // The client may have gone away.
+                        let _ = sender.send(Err(status)).await;
+                    }
+                })
+            }
             Source::Elsewhere => {
                 let call =
                     |keeper, request| async { BackupClient::new(keeper).save(request).await };
@@ -81,11 +90,17 @@ fn strong(view: &View, mut pace: Pace, sender: &Sender) {
 }
 
 /// Sends the backup of a leaderless keyspace. The next page of entries is read when the client has taken the previous one.
-async fn leaderless(replicas: &Eventual, mut pace: Pace, sender: &Sender) -> Result<(), Status> {
+async fn leaderless(
+    replicas: &Eventual,
+    mut gaps: Option<&mut Gaps>,
+    mut pace: Pace,
+    sender: &Sender,
+) -> Result<(), Status> {
     let (mut writer, mut next) = (EventualWriter::default(), Some(Bytes::new()));
     while let Some(cursor) = next {
         let entries;
-        (entries, next) = replicas.export(cursor).await.map_err(failed)?;
+        (entries, next) =
+            replicas.export_available(cursor, gaps.as_deref_mut()).await.map_err(failed)?;
         let (bytes, pause) = (writer.entries(entries), pace.pause());
         if !pause.is_zero() {
             tokio::time::sleep(pause).await;
@@ -94,6 +109,29 @@ async fn leaderless(replicas: &Eventual, mut pace: Pace, sender: &Sender) -> Res
         pace.resume();
     }
     send(writer.finish(), sender).await
+}
+
+/// The status of a finished backup, whose trailers name the replicas that did not answer; `None` if all did.
+fn end_with_gaps(host: &Host, gaps: &Gaps) -> Option<Status> {
+    let why = match gaps.exceeds_quorum {
+        true => {
+            "the last acknowledged writes that this member had not passed on to a member that answered"
+        }
+        false => {
+            "writes that asked for fewer replicas than the keyspace's setting, and that this member had not passed on"
+        }
+    };
+    let (members, mut status) = (host.members(), Status::ok(""));
+    for id in &gaps.silent {
+        let name =
+            members.iter().find(|it| it.id == *id).map(|it| it.name.clone()).unwrap_or_default();
+        let gap =
+            pb::KeyspaceReplica { member: id.0, name, why: why.to_owned(), ..Default::default() };
+        status
+            .metadata_mut()
+            .append_bin(BACKUP_GAPS_METADATA, MetadataValue::from_bytes(&gap.encode_to_vec()));
+    }
+    (!gaps.silent.is_empty()).then_some(status)
 }
 
 async fn send(mut bytes: Bytes, sender: &Sender) -> Result<(), Status> {

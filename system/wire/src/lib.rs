@@ -19,6 +19,10 @@ pub const GUARANTEES_METADATA: &str = "quorate-session-guarantees";
 /// The metadata with the milliseconds that a call may wait for the writes that its session depends on.
 pub const SESSION_WAIT_METADATA: &str = "quorate-session-wait-ms";
 
+/// The metadata with which a call of `quorate.v1.Backup/Save` accepts a backup without replicas that do not answer. The trailers of the response then have
+/// it once for each of them: an encoded `quorate.v1.KeyspaceReplica`, whose `why` says which writes may be missing.
+pub const BACKUP_GAPS_METADATA: &str = "quorate-backup-gaps-bin";
+
 /// The end of the error for a call of etcd's API to an eventual keyspace. Clients can then use `quorate.v1.Data`.
 pub const EVENTUAL_KEYSPACE: &str =
     "quorate.v1.Data and the Redis API reach it, etcd's API does not";

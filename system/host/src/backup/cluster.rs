@@ -84,8 +84,25 @@ impl<W: Write> ClusterWriter<W> {
 
     /// Ends the backup of a keyspace. The file keeps the name, id, kind, settings and sharding in `info`.
     pub fn end_keyspace(&mut self, info: &KeyspaceInfo) {
+        self.end_keyspace_without(info, Vec::new());
+    }
+
+    /// Like [`ClusterWriter::end_keyspace`], for a backup that may lack writes of these replicas. The file keeps them as the `replicas` of the keyspace.
+    pub fn end_keyspace_without(
+        &mut self,
+        info: &KeyspaceInfo,
+        replicas: Vec<pb::KeyspaceReplica>,
+    ) {
         let KeyspaceInfo { name, id, kind, settings, sharding, .. } = info.clone();
-        let kept = KeyspaceInfo { name, id, kind, settings, sharding, ..KeyspaceInfo::default() };
+        let kept = KeyspaceInfo {
+            name,
+            id,
+            kind,
+            settings,
+            sharding,
+            replicas,
+            ..KeyspaceInfo::default()
+        };
         let kept = kept.encode_to_vec();
         self.contents.put_u64_le(self.written - self.began);
         self.contents.put_u32_le(kept.len() as u32);
@@ -116,7 +133,7 @@ impl<W: Write> ClusterWriter<W> {
 /// A keyspace in a backup.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SavedKeyspace {
-    /// Its name, id, kind and settings. The default keyspace has the id 0.
+    /// Its name, id, kind and settings. The default keyspace has the id 0. Its `replicas` are those that did not answer for the backup.
     pub info: KeyspaceInfo,
     /// Its part of this file, and for an increment then its parts of the earlier files.
     pub(super) layers: Vec<Layer>,

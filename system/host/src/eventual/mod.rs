@@ -11,6 +11,7 @@ pub use quorate_eventual::{
 };
 pub use quorate_quorum::{KeyState, Usage};
 pub use rule::{Context, MAX_SIBLINGS, OperationId, Rule, rule_of};
+pub use whole::Gaps;
 
 use crate::full_disks::FullDisks;
 use crate::replicas::{Group, Published, Replicas};

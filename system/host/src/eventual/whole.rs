@@ -7,10 +7,21 @@ use quorate_base::NodeId;
 use quorate_eventual::{Ask, Page, Status, Told, entry_value, export};
 use quorate_ring::{Layout, Owners, Phase, partition};
 use quorate_store::PARTITION_LEVEL;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The pause between two questions about the progress of a synchronization.
 const POLL: Duration = Duration::from_millis(20);
+
+/// What a backup may lack.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Gaps {
+    /// The members that did not answer for some of their keys.
+    pub silent: BTreeSet<NodeId>,
+    /// The silent members may have the only copies of writes that went to as many replicas as the keyspace's settings ask for.
+    pub exceeds_quorum: bool,
+}
 
 /// How far a backup has come.
 #[derive(Default)]
@@ -68,10 +79,22 @@ impl Eventual {
     /// # Errors
     /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write. [`Failure::CutLost`] if another cut may succeed.
     pub async fn export(&self, cursor: Bytes) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
+        self.export_available(cursor, None).await
+    }
+
+    /// Like [`Eventual::export`]. With `gaps`, one replica of each key is enough, and the others are added to them.
+    ///
+    /// # Errors
+    /// As [`Eventual::export`].
+    pub async fn export_available(
+        &self,
+        cursor: Bytes,
+        gaps: Option<&mut Gaps>,
+    ) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
         let (is_first, mut cursor) =
             (cursor.is_empty(), Cursor::decode(cursor).unwrap_or_default());
         let silent = cursor.silent.clone();
-        let (pages, end) = self.pages(&mut cursor).await?;
+        let (pages, end) = self.pages(&mut cursor, gaps).await?;
         // The states of causal replicas are causally closed, and so is their union. That fails if some keys are merged from other replicas than the rest.
         if self.cut > 0 && self.session.is_some() && !is_first && cursor.silent != silent {
             return Err(Failure::CutLost);
@@ -92,7 +115,7 @@ impl Eventual {
     pub async fn clear(&self) -> Result<(), Failure> {
         let mut cursor = Cursor { is_serial: self.is_serial, ..Cursor::default() };
         loop {
-            let (pages, end) = self.pages(&mut cursor).await?;
+            let (pages, end) = self.pages(&mut cursor, None).await?;
             let (entries, rest) = export(&pages, self.is_serial).map_err(unreadable)?;
             let delete =
                 |key: &Bytes| self.begin_update(&key[4..], Operation::Delete, (None, None));
@@ -108,8 +131,13 @@ impl Eventual {
         }
     }
 
-    /// The pages at a cursor, from so many replicas that each write quorum has one of them. Also returns the first key that has other owners.
-    async fn pages(&self, cursor: &mut Cursor) -> Result<(Vec<Page>, Option<Bytes>), Failure> {
+    /// The pages at a cursor, from so many replicas that each write quorum has one of them, or with `gaps` from all that answer. Also returns the first key that
+    /// has other owners.
+    async fn pages(
+        &self,
+        cursor: &mut Cursor,
+        gaps: Option<&mut Gaps>,
+    ) -> Result<(Vec<Page>, Option<Bytes>), Failure> {
         loop {
             let (layout, is_serial) = (self.layout(), cursor.is_serial);
             let owners = layout.owners_of(&cursor.start);
@@ -133,8 +161,17 @@ impl Eventual {
             let is_majority = is_serial || self.quorums.1 == Owners::MAJORITY;
             let written = if is_majority { copies / 2 + 1 } else { self.quorums.1.min(copies) };
             let is_enough = pages.len() >= (copies + 1 - written).min(owners.serving().count());
+            // Another cut is better than a gap, if a replica has only lost its state at this one.
+            let is_accepted = gaps.is_some() && !pages.is_empty() && !lacks_pin;
             match self.layout().epoch == layout.epoch {
-                true if is_enough => return Ok((pages, end)),
+                true if is_enough || is_accepted => {
+                    if let Some(gaps) = gaps {
+                        gaps.silent
+                            .extend(owners.serving().filter(|it| cursor.silent.contains(it)));
+                        gaps.exceeds_quorum |= !is_enough;
+                    }
+                    return Ok((pages, end));
+                }
                 true if asks_all && lacks_pin => return Err(Failure::CutLost),
                 true if asks_all => return Err(Failure::Timeout),
                 _ => cursor.silent.clear(),

@@ -3,6 +3,7 @@
 //! `save` reads from a running member. `status` and `restore` only need the file; etcd has moved them to a separate
 //! tool, etcdutl, while Quorate keeps the three commands together.
 
+mod gaps;
 mod partial;
 pub mod progress;
 mod restore;

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use quorate_client::native::KeyspaceInfo;
+use quorate_client::native::{KeyspaceInfo, KeyspaceReplica};
 use quorate_host::backup::{CHECKSUM, ClusterWriter, IncrementWriter, Origin};
 use quorate_storage::files;
 use sha2::{Digest as _, Sha256};
@@ -96,7 +96,11 @@ impl Partial {
     ///
     /// # Errors
     /// The backup does not match the checksum at its end.
-    pub fn end_keyspace(&mut self, info: &KeyspaceInfo) -> Result<(), String> {
+    pub fn end_keyspace(
+        &mut self,
+        info: &KeyspaceInfo,
+        gaps: &[KeyspaceReplica],
+    ) -> Result<(), String> {
         self.written = 0;
         if !std::mem::take(&mut self.sum).matches() {
             let reason =
@@ -109,7 +113,7 @@ impl Partial {
             self.write(&increment.finish()?)?;
         }
         if let Some(writer) = &mut self.several {
-            writer.end_keyspace(info);
+            writer.end_keyspace_without(info, gaps.to_vec());
         }
         Ok(())
     }
@@ -185,7 +189,7 @@ mod tests {
             for blob in [first, second, &digest[..5], &digest[5..]] {
                 append(&mut partial, blob);
             }
-            partial.end_keyspace(&info).expect("whole");
+            partial.end_keyspace(&info, &[]).expect("whole");
             partial.finish(&path).expect("saved");
             let saved = std::fs::read(&path).expect("saved");
             assert_eq!(saved.len(), data.len() + CHECKSUM);
@@ -197,7 +201,7 @@ mod tests {
                     Partial::create(&path, is_several.then(Origin::default)).expect("create");
                 append(&mut partial, damaged);
                 append(&mut partial, &digest);
-                let error = partial.end_keyspace(&info).expect_err("damaged");
+                let error = partial.end_keyspace(&info, &[]).expect_err("damaged");
                 assert!(error.contains("SHA-256"), "{error}");
             }
         }
@@ -211,7 +215,7 @@ mod tests {
             append(&mut partial, &data);
             append(&mut partial, &digest);
             let info = KeyspaceInfo { name: name.into(), ..info.clone() };
-            partial.end_keyspace(&info).expect("whole");
+            partial.end_keyspace(&info, &[]).expect("whole");
         }
         partial.finish(&path).expect("saved");
         let mut saved = ClusterFile::open(&path).expect("saved");

@@ -9,10 +9,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::Args;
-use quorate_client::native::KeyspaceKind;
+use quorate_client::native::{KeyspaceInfo, KeyspaceKind};
 use quorate_host::backup::ClusterFile;
 use quorate_host::offline::{NewMember, Phase, RestoredCluster, Selection, restore_keyspaces};
 
+use super::gaps::Gap;
 use super::progress::Progress;
 use crate::ctl::failure::{ERROR, Failure};
 use crate::ctl::global::Global;
@@ -91,7 +92,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
             "snapshot restore requires exactly one argument <filename>",
         ));
     };
-    let (path, causal) = (path.clone(), causal_keyspaces(Path::new(path)));
+    let (path, saved) = (path.clone(), saved_keyspaces(Path::new(path)));
     let new = arguments.member()?;
     let selection = select(global.keyspaces(), arguments.as_default)?;
     let is_cancelled = Arc::new(AtomicBool::new(false));
@@ -109,15 +110,14 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     interrupted.abort();
     let made = made.map_err(|error| Failure::new(ERROR, error))?;
     let mut output = global.output()?;
-    tell(&mut output, &new, &selection, &made, &causal);
+    tell(&mut output, &new, &selection, &made, &saved);
     output.flush()
 }
 
-/// The names of the causal keyspaces in a backup. The restore itself reports a file that cannot be read.
-fn causal_keyspaces(path: &Path) -> Vec<String> {
+/// The keyspaces in a backup of several. The restore itself reports a file that cannot be read.
+fn saved_keyspaces(path: &Path) -> Vec<KeyspaceInfo> {
     let saved = ClusterFile::open(path).and_then(|mut file| file.keyspaces()).unwrap_or_default();
-    let causal = saved.into_iter().filter(|saved| saved.info.kind() == KeyspaceKind::Causal);
-    causal.map(|saved| saved.info.name).collect()
+    saved.into_iter().map(|saved| saved.info).collect()
 }
 
 /// The keyspaces that the flags select.
@@ -138,7 +138,7 @@ fn tell(
     new: &NewMember,
     selection: &Selection,
     made: &RestoredCluster,
-    causal: &[String],
+    saved: &[KeyspaceInfo],
 ) {
     let member = &made.member;
     output.line(format!(
@@ -157,8 +157,9 @@ fn tell(
     }
     for keyspace in &made.keyspaces {
         let (name, members) = (&keyspace.name, keyspace.members.join(", "));
+        let info = saved.iter().find(|info| info.name == *name);
         output.line(match keyspace.content {
-            Some((_, keys)) if causal.contains(name) => {
+            Some((_, keys)) if info.is_some_and(|info| info.kind() == KeyspaceKind::Causal) => {
                 format!("Keyspace {name}: {keys} keys, causal, on {members}")
             }
             Some((0, keys)) => format!("Keyspace {name}: {keys} keys, eventual, on {members}"),
@@ -167,6 +168,8 @@ fn tell(
             }
             None => format!("Keyspace {name}: on {members}, not on this member"),
         });
+        let gaps = info.map(|info| Gap::all_of(name, &info.replicas)).unwrap_or_default();
+        gaps.iter().for_each(|gap| output.line(gap.line()));
     }
     made.lowered.iter().for_each(|line| output.line(line));
     if *selection != Selection::All && !member.auth_enabled {

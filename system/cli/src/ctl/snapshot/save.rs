@@ -14,21 +14,24 @@ use std::path::{Path, PathBuf};
 use crate::ctl::keyspace::is_leaderless;
 use clap::Args;
 use quorate_client::native::{
-    BackupSaveRequest, KeyspaceInfo, KeyspaceListRequest, KeyspaceListResponse,
+    BackupSaveRequest, KeyspaceInfo, KeyspaceListRequest, KeyspaceListResponse, KeyspaceReplica,
 };
 use quorate_client::{Client, Error};
 use quorate_host::backup::{Base, Origin, whole_name};
 use quorate_store::DEFAULT_KEYSPACE;
 use tonic::Code;
 
+use super::gaps::Gap;
 use super::partial::Partial;
 use super::progress::Progress;
 use super::stopped::save_stopped;
 use crate::ctl::cut::{self, Cut, Losses};
 use crate::ctl::failure::{ERROR, Failure, INTERRUPTED, describe};
 use crate::ctl::global::Global;
+use crate::ctl::json::{self, Object};
 use crate::ctl::keeper::keeper;
 use crate::ctl::lock;
+use crate::ctl::output::Format;
 
 /// Arguments of `snapshot save`.
 #[derive(Debug, Args)]
@@ -37,6 +40,7 @@ use crate::ctl::lock;
 acknowledged before, and with each write everything that its session had read and written. Clients go on meanwhile.
 Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
 A keyspace without a quorum cannot be saved: --without saves the others. --data-dir saves strong keyspaces only.
+An eventual or a causal keyspace is saved from the replicas that answer, and the command says what it may lack.
 
 Examples:
   quorate snapshot save backup.db
@@ -169,6 +173,7 @@ fn open_base(since: &Path, path: &Path) -> Result<Base, Failure> {
 }
 
 /// What is saved from a running cluster, and where.
+#[derive(Clone, Copy)]
 struct Saving<'a> {
     path: &'a Path,
     wanted: &'a Wanted,
@@ -194,17 +199,29 @@ async fn save(saving: &Saving<'_>, global: &Global) -> Result<(), Failure> {
         }
     };
     // A command that ends early drops the unfinished file, which deletes it.
-    let lines = tokio::select! {
+    let Report { lines, gaps } = tokio::select! {
         saved = saving.repeat(&client) => saved?,
         () = limit => return Err(failed("context deadline exceeded".to_owned())),
         () = lock::interrupted() => return Err(failed("interrupted".to_owned())),
     };
-    lines.iter().for_each(|line| output.line(line));
+    if matches!(output.format, Format::Json) {
+        let object = Object::new().string("path", &saving.path.display().to_string());
+        let object = object.raw("notes", &json::list(lines.iter().map(|it| json::string(it))));
+        output.line(object.raw("mayLack", &json::list(gaps.iter().map(Gap::as_json))).end());
+    } else {
+        lines.into_iter().chain(gaps.iter().map(Gap::line)).for_each(|line| output.line(line));
+    }
     output.flush()
 }
 
 fn failed(message: String) -> Failure {
     Failure::new(INTERRUPTED, message)
+}
+
+/// What the operator is told of a saved file.
+struct Report {
+    lines: Vec<String>,
+    gaps: Vec<Gap>,
 }
 
 /// Why an attempt has saved nothing.
@@ -221,12 +238,12 @@ impl From<Failure> for NotSaved {
 }
 
 impl Saving<'_> {
-    /// Saves the file, with another cut if one is lost. Returns what to tell the operator.
-    async fn repeat(&self, client: &Client) -> Result<Vec<String>, Failure> {
+    /// Saves the file, with another cut if one is lost.
+    async fn repeat(&self, client: &Client) -> Result<Report, Failure> {
         let mut losses = Losses::default();
         loop {
             match self.attempt(client).await {
-                Ok(lines) => return Ok(lines),
+                Ok(report) => return Ok(report),
                 Err(NotSaved::CutLost(_)) if losses.allow_another().await => {}
                 Err(NotSaved::CutLost(failure) | NotSaved::Failed(failure)) => return Err(failure),
             }
@@ -239,7 +256,7 @@ impl Saving<'_> {
         self.wanted.is_all || self.base.is_some() || chosen.len() > 1 || needs_settings
     }
 
-    async fn attempt(&self, client: &Client) -> Result<Vec<String>, NotSaved> {
+    async fn attempt(&self, client: &Client) -> Result<Report, NotSaved> {
         let list = list(client).await?;
         let chosen = choose(&list.keyspaces, self.wanted)?;
         let needs_cut = self.wanted.is_all || chosen.iter().any(|it| it.sharding.is_some());
@@ -249,8 +266,9 @@ impl Saving<'_> {
         match Cut::begin(client).await {
             Ok(cut) => self.copy_all(client, &cut.list, cut.number).await,
             Err(error) if error.code() == Some(Code::Unimplemented) && !needs_cut => {
-                let lines = self.copy_all(client, &list, 0).await?;
-                Ok([lines, vec![NO_CUT.to_owned()]].concat())
+                let mut report = self.copy_all(client, &list, 0).await?;
+                report.lines.push(NO_CUT.to_owned());
+                Ok(report)
             }
             Err(error) => {
                 Err(not_saved(&error, format!("cannot begin a cut: {}", describe(&error))))
@@ -276,8 +294,8 @@ impl Saving<'_> {
         client: &Client,
         list: &KeyspaceListResponse,
         cut: u64,
-    ) -> Result<Vec<String>, NotSaved> {
-        let Saving { path, wanted, base } = *self;
+    ) -> Result<Report, NotSaved> {
+        let (Saving { path, wanted, base }, mut gaps) = (*self, Vec::new());
         let (names, chosen) = (&wanted.named, choose(&list.keyspaces, wanted)?);
         let mut partial = self.create(list, self.has_list(&chosen)).map_err(failed)?;
         let (mut version, mut deleted, mut too_old) = (String::new(), Vec::new(), Vec::new());
@@ -295,7 +313,10 @@ impl Saving<'_> {
             partial.begin_keyspace(label, increment.map_err(|error| failed(error.to_string()))?);
             let refusal =
                 match copy(client, (list, cut), keyspace, &mut partial, &mut version).await {
-                    Ok(()) => continue,
+                    Ok(silent) => {
+                        gaps.extend(Gap::all_of(&keyspace.name, &silent));
+                        continue;
+                    }
                     Err(NotCopied::Refused(error)) => error,
                     Err(NotCopied::Broken(status)) => {
                         let why = format!("the snapshot stream broke: {}", status.message());
@@ -326,20 +347,30 @@ impl Saving<'_> {
             }
         }
         partial.finish(path).map_err(failed)?;
-        let lines = [
-            Some(format!("Snapshot saved at {}", path.display())),
-            base.map(|base| {
+        let missing = [
+            wanted.misses("they were deleted", deleted.into_iter()),
+            wanted.misses(TOO_OLD, too_old.into_iter()),
+            wanted.leaves_out(),
+        ];
+        Ok(Report {
+            lines: self.lines(&version).into_iter().chain(missing).flatten().collect(),
+            gaps,
+        })
+    }
+
+    /// What the operator is told of any saved file.
+    fn lines(&self, version: &str) -> [Option<String>; 4] {
+        let names = &self.wanted.named;
+        [
+            Some(format!("Snapshot saved at {}", self.path.display())),
+            self.base.map(|base| {
                 format!("It is an increment: a restore also needs {}", base.files[0].display())
             }),
             // The names may come from the environment, where nobody sees them.
             (!names.is_empty())
                 .then(|| format!("It has only what was named: {}", names.join(", "))),
             (!version.is_empty()).then(|| format!("Server version {version}")),
-            wanted.misses("they were deleted", deleted.into_iter()),
-            wanted.misses(TOO_OLD, too_old.into_iter()),
-            wanted.leaves_out(),
-        ];
-        Ok(lines.into_iter().flatten().collect())
+        ]
     }
 }
 
@@ -365,13 +396,15 @@ enum NotCopied {
 }
 
 /// Adds a keyspace of the list to the file, and notes the version of the server. Without a cut, a strong keyspace needs etcd's call.
+///
+/// Returns the replicas that did not answer.
 async fn copy(
     client: &Client,
     (list, cut): (&KeyspaceListResponse, u64),
     keyspace: &KeyspaceInfo,
     partial: &mut Partial,
     version: &mut String,
-) -> Result<(), NotCopied> {
+) -> Result<Vec<KeyspaceReplica>, NotCopied> {
     let client = match is_leaderless(keyspace) {
         true => client.clone(),
         false => keeper(client, list, keyspace).await.map_err(NotCopied::Refused)?,
@@ -382,6 +415,7 @@ async fn copy(
         }
         partial.append(blob, remaining).map_err(NotCopied::File)
     };
+    let mut silent = Vec::new();
     if cut == 0 && !is_leaderless(keyspace) {
         let mut stream = client.snapshot().await.map_err(NotCopied::Refused)?;
         while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
@@ -389,12 +423,14 @@ async fn copy(
         }
     } else {
         let request = BackupSaveRequest { keyspace: keyspace.id, cut };
-        let mut stream = client.backup_save(request).await.map_err(NotCopied::Refused)?;
+        let mut stream = client.backup_save_available(request).await.map_err(NotCopied::Refused)?;
         while let Some(piece) = stream.message().await.map_err(NotCopied::Broken)? {
             append(&piece.blob, piece.remaining_bytes, piece.version)?;
         }
+        silent = Client::backup_gaps(&mut stream).await.map_err(NotCopied::Broken)?;
     }
-    partial.end_keyspace(keyspace).map_err(NotCopied::File)
+    partial.end_keyspace(keyspace, &silent).map_err(NotCopied::File)?;
+    Ok(silent)
 }
 
 async fn is_deleted(client: &Client, keyspace: &KeyspaceInfo) -> Result<bool, Failure> {

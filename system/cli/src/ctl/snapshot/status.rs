@@ -18,6 +18,7 @@ use quorate_host::offline::Source;
 use quorate_store::Summary;
 use serde_json::Value;
 
+use super::gaps::Gap;
 use super::progress::Progress;
 use crate::ctl::failure::{ERROR, Failure};
 use crate::ctl::global::Global;
@@ -145,6 +146,8 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
         let (revision, keys) = (revision.to_string(), keys.to_string());
         vec![format!("{hash:x}"), revision, keys, format_size(*size), version.clone()]
     };
+    let gaps = keyspaces.iter().flat_map(|it| Gap::all_of(&it.info.name, &it.info.replicas));
+    let gaps: Vec<Gap> = gaps.collect();
     match output.format {
         Format::Simple => {
             output.line(row().join(", "));
@@ -168,6 +171,7 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
             output.field("Size", size);
             output.quoted("Version", version);
             needs.iter().for_each(|path| output.quoted("Needs", path));
+            gaps.iter().for_each(|gap| output.quoted("MayLack", gap.line()));
             for saved in keyspaces {
                 output.quoted("Keyspace", &saved.info.name);
                 output.field("Revision", saved.revision);
@@ -187,12 +191,16 @@ fn print(output: &mut Output, status: &Status) -> Result<(), Failure> {
                 .value("totalSize", size)
                 .string("version", version);
             let object = object.some_list("keyspaces", keyspaces.iter().map(Saved::as_json));
+            let object = object.some_list("mayLack", gaps.iter().map(Gap::as_json));
             output.line(object.some_list("needs", needs.iter().map(|it| json::string(it))).end());
         }
         Format::Protobuf => return Err(output.unsupported()),
     }
-    if matches!(output.format, Format::Simple | Format::Table) && !needs.is_empty() {
-        output.line(format!("It is an increment, and needs {}", needs.join(", ")));
+    if matches!(output.format, Format::Simple | Format::Table) {
+        if !needs.is_empty() {
+            output.line(format!("It is an increment, and needs {}", needs.join(", ")));
+        }
+        gaps.iter().for_each(|gap| output.line(gap.line()));
     }
     Ok(())
 }

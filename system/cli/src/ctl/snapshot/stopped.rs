@@ -60,7 +60,7 @@ fn read_stopped(
             partial.append(&blob, remaining).map_err(|error| broken = Some(error))
         });
         broken.map_or(written, Err)?;
-        partial.end_keyspace(&keyspace.info)?;
+        partial.end_keyspace(&keyspace.info, &[])?;
         let (keys, revision, last) =
             (keyspace.view.keys(), keyspace.view.revision(), keyspace.last);
         let of = match chosen.len() {

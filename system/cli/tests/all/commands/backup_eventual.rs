@@ -92,9 +92,8 @@ async fn a_backup_without_one_member_is_restored_on_more_members_and_on_fewer() 
     fill(&old).await;
 
     // The killed member may have the only copy of a write to `cache`.
-    let error = at(&old, 0, &format!("snapshot save {file}")).failed(5);
-    assert!(error.contains("too few replicas") && error.contains("--without cache"), "{error}");
-    assert!(!Path::new(&file).exists());
+    let told = at(&old, 0, &format!("snapshot save {file} --keyspace cache")).ok();
+    assert!(told.contains("Keyspace cache was saved without member n3"), "{told}");
     at(&old, 0, &format!("snapshot save {file} --without cache")).ok();
     drop(old);
     let status = quorate(directory.path(), "snapshot status all.db -w json").ok();
