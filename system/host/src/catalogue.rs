@@ -120,6 +120,7 @@ impl CatalogueThread {
     fn follow(&mut self) -> Result<bool, String> {
         let group_zero = &self.member.catalogue;
         let view = group_zero.view.load_full();
+        self.member.deleted_names.follow(view.keyspaces());
         let reached = (view.applied().0, group_zero.synced.load(Ordering::Acquire));
         let groups = self.member.groups.all().into_iter().filter(|group| group.id != GroupId(0));
         let replicas = self.member.services.replicas.running();

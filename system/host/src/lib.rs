@@ -36,6 +36,7 @@ mod compare;
 mod core;
 mod cut;
 mod delayed;
+mod deleted_names;
 mod descriptors;
 pub mod etcd;
 mod event_buffer;
@@ -89,7 +90,7 @@ pub use peers::calls::{CallError, IncomingCall, MAX_CALL_BYTES};
 pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
 pub use replicas::Replication;
-pub use session::SharedSession;
+pub use session::{DeletedKeyspace, SharedSession};
 pub use start::start;
 pub use status::Status;
 pub use tokens::Tokens;
@@ -145,6 +146,7 @@ struct Member {
     /// The configuration of a group.
     config: Config,
     dice: Mutex<Dice>,
+    deleted_names: deleted_names::DeletedNames,
     data_dir: PathBuf,
     /// What the state engines of all groups share.
     resources: Resources,

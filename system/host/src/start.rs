@@ -287,6 +287,7 @@ fn run<D: Disk>(
         services,
         dice: Mutex::new(dice),
         resources,
+        deleted_names: crate::deleted_names::DeletedNames::open(&options.data_dir),
         data_dir: options.data_dir,
         patience: options.patience,
         stopping: Stopping { log: Arc::default(), apply, bulk, threads },

@@ -70,10 +70,12 @@ impl Router {
         if !has_session {
             return self.serve(target, request).await;
         }
-        let session = match session::of_call(service, request.headers()).await {
-            Ok(session) => session,
-            Err(refusal) => return not_applied(&refusal),
-        };
+        let session =
+            match session::of_call(service, session::keyspace_of(&target), request.headers()).await
+            {
+                Ok(session) => session,
+                Err(refusal) => return not_applied(&refusal),
+            };
         request.extensions_mut().insert(session.clone());
         let mut response = self.serve(target, request).await;
         session::attach(service, &session, &mut response);

@@ -1,6 +1,7 @@
 //! Sessions of `quorate.v1.Data`: reads the token from the metadata of a call, and puts the new token into the metadata of the response.
 
 use crate::errors::{self, short};
+use crate::keyspace::Target;
 use crate::service::Service;
 use http::{HeaderMap, HeaderValue, Response};
 use quorate_causal::{Guarantees, SessionError, SessionToken};
@@ -9,11 +10,63 @@ use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA}
 use std::time::Duration;
 use tonic::Status;
 
-/// The session that the metadata of a call describes. Without a token the session is new.
+/// The id of the keyspace that this member serves for a call; 0 if another member serves it.
+pub fn keyspace_of(target: &Target) -> u64 {
+    match target {
+        Target::Default | Target::There(_) => 0,
+        Target::Here(keyspace) => keyspace.services.service.host.group().0,
+        Target::Eventual(data, _) => data.id,
+        Target::Sharded(whole, _) => whole.id,
+    }
+}
+
+/// The session of a call to a keyspace.
 ///
 /// # Errors
-/// The token, the guarantees or the time to wait are invalid, or this member cannot learn the history id.
-pub async fn of_call(service: &Service, headers: &HeaderMap) -> Result<SharedSession, Status> {
+/// The metadata is invalid, or the name of the keyspace may stand for another keyspace than in the earlier calls of the session.
+pub async fn of_call(
+    service: &Service,
+    keyspace: u64,
+    headers: &HeaderMap,
+) -> Result<SharedSession, Status> {
+    let session = described(service, headers).await?;
+    // The default keyspace is never deleted.
+    if keyspace != 0 {
+        learn_keyspaces(service, &session)
+            .await
+            .map_err(|why| Status::unavailable(format!("quorate: {why}")))?;
+        if service.view().keyspaces().is_deleted(keyspace) {
+            return Err(Status::unavailable(
+                "quorate: the keyspace has just been deleted: try again",
+            ));
+        }
+        let entered = service.host.enter(&session, keyspace);
+        entered.map_err(|why| Status::failed_precondition(format!("quorate: {why}")))?;
+    }
+    Ok(session)
+}
+
+/// Waits until this member knows every keyspace that a session has used.
+///
+/// # Errors
+/// A sentence for the client.
+pub async fn learn_keyspaces(
+    service: &Service,
+    session: &SharedSession,
+) -> Result<(), &'static str> {
+    if service.host.knows_keyspaces_of(session) {
+        return Ok(());
+    }
+    match tokio::time::timeout(session.wait, service.linearizable()).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(_)) | Err(_) => Err(
+            "the session has used a keyspace of which this member has not heard yet: nothing was applied; ask another member, or try again later",
+        ),
+    }
+}
+
+/// The session that the metadata of a call describes. Without a token the session is new.
+async fn described(service: &Service, headers: &HeaderMap) -> Result<SharedSession, Status> {
     let text = |name| headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
     let mut token = SessionToken::default();
     // A client that continues several sessions sends all their tokens.

@@ -166,8 +166,8 @@ impl Session {
             return Ok(open.clone());
         }
         let open = self.open_database(self.database)?;
-        self.open = Some(open.clone());
-        Ok(open)
+        self.service().host.enter(&self.seen, open.id()).map_err(|why| format!("ERR {why}"))?;
+        Ok(self.open.insert(open).clone())
     }
 
     /// The keyspace of any database.

@@ -2,7 +2,7 @@
 
 use crate::errors::short;
 use crate::service::Service;
-use crate::session::checked_wait;
+use crate::session::{checked_wait, learn_keyspaces};
 use bytes::Bytes;
 use quorate_causal::{Guarantees, SessionError, SessionToken};
 use quorate_host::SharedSession;
@@ -24,6 +24,7 @@ pub async fn continued(
     arguments: &[Bytes],
 ) -> Result<SharedSession, String> {
     let refused = |error: SessionError| format!("ERR {error}");
+    service.host.shorten(session);
     let (own, mut wait) = (session.lock().clone(), session.wait);
     // The connection may have begun before this member knew the history id.
     let history =
@@ -54,5 +55,6 @@ pub async fn continued(
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
     session.wait = wait;
     service.host.confirm_cut(token.cut()).await.map_err(|failure| format!("TRYAGAIN {failure}"))?;
+    learn_keyspaces(service, &session).await.map_err(|why| format!("TRYAGAIN {why}"))?;
     Ok(session)
 }

@@ -40,7 +40,7 @@ pub struct Open {
     /// The shared state of the default keyspace's services.
     service: Arc<Service>,
     replica: Eventual,
-    id: u64,
+    pub(crate) id: u64,
     name: String,
     kind: KeyspaceKind,
     /// The rule for concurrent puts; `None` if the last writer wins.
