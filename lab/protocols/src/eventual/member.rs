@@ -151,7 +151,8 @@ impl Protocol for Member {
             }
             Input::Request(MemberRequest::OlderCopy(journal)) => {
                 let dice = Dice::new(self.dice.next_u64());
-                *self = Member::start(self.id, self.first.clone(), &journal, dice, now);
+                *self =
+                    Member::start_at(self.origin, self.id, self.first.clone(), &journal, dice, now);
                 for entry in [Bytes::new()].into_iter().chain(journal) {
                     out.write(entry);
                 }
