@@ -2,14 +2,14 @@
 //!
 //! A token is issued through the log ([`quorate_store::AuthChange::Authenticate`]) and is therefore valid on every
 //! member. Each member expires it by its own clock when it was not used for a while. Tokens are not part of the state: a
-//! member that restarts, or installs a snapshot, may know fewer tokens than were issued, never more, and the clients log
-//! in again.
+//! member that restarts, or installs a snapshot of group 0, may lack tokens, and their clients log in again.
 
 use bytes::Bytes;
-use quorate_store::TokenChange;
+use quorate_store::{Auth, TokenChange};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
+use tokio::sync::watch;
 
 struct Token {
     user: Bytes,
@@ -20,6 +20,7 @@ struct Token {
 #[derive(Default)]
 pub struct Tokens {
     known: Mutex<BTreeMap<Bytes, Token>>,
+    user_changes: watch::Sender<()>,
 }
 
 impl Tokens {
@@ -44,9 +45,20 @@ impl Tokens {
         }
     }
 
-    /// Forgets all tokens, because a snapshot does not say which are still valid.
-    pub(crate) fn forget_all(&self) {
-        self.lock().clear();
+    /// Forgets the tokens that have ended between two states of the users. A snapshot has no log entries that would say so.
+    pub(crate) fn forget_ended(&self, before: &Auth, now: &Auth) {
+        let password = |users: &Auth, name: &[u8]| users.user(name).map(|it| it.password.clone());
+        let is_same = |name: &[u8]| password(before, name) == password(now, name);
+        self.lock().retain(|_, token| now.enabled() && is_same(&token.user));
+    }
+
+    /// Signals each change of users and roles, after [`crate::Host::catalogue`] shows it.
+    pub fn user_changes(&self) -> watch::Receiver<()> {
+        self.user_changes.subscribe()
+    }
+
+    pub(crate) fn signal_user_change(&self) {
+        self.user_changes.send_replace(());
     }
 
     /// The user of a token that was last used within `ttl`. The call counts as a use.
@@ -70,6 +82,7 @@ impl Tokens {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_store::{Action, Applier, AuthChange, Caller, Command, MemEngine, OpId};
 
     fn issued(user: &'static str, token: &'static str) -> TokenChange {
         TokenChange::Issued { user: user.into(), token: token.into() }
@@ -88,5 +101,40 @@ mod tests {
         assert_eq!(tokens.user_of(b"b.3", ttl), None, "and it does not come back");
         tokens.note(vec![issued("b", "b.4"), TokenChange::AllForgotten]);
         assert_eq!(tokens.user_of(b"b.4", ttl), None);
+    }
+
+    #[test]
+    fn a_snapshot_ends_only_the_tokens_of_users_that_have_changed() {
+        let mut applier = Applier::open(MemEngine::default(), crate::event_buffer::STORE).unwrap();
+        let mut users_after = |changes: Vec<AuthChange>| {
+            for change in changes {
+                let (id, caller, action) =
+                    (OpId::default(), Caller::member(), Action::Auth(change));
+                let (index, command) = (applier.applied().0 + 1, Command { id, caller, action });
+                applier.apply(index, 1, Some(&command)).unwrap().unwrap().result.unwrap();
+            }
+            applier.publish().unwrap().view.auth().clone()
+        };
+        let add = |user: &'static str, hash: &'static str| AuthChange::UserAdd {
+            user: user.into(),
+            password: Some(hash.into()),
+        };
+        let delete = |user: &'static str| AuthChange::UserDelete { user: user.into() };
+        let names = ["root", "deleted", "again", "changed"];
+        let mut changes = Vec::from(names.map(|name| add(name, "old")));
+        let grant = AuthChange::UserGrantRole { user: "root".into(), role: "root".into() };
+        changes.extend([grant, AuthChange::Enable]);
+        let before = users_after(changes);
+        let change = AuthChange::UserPassword { user: "changed".into(), password: "new".into() };
+        let now =
+            users_after(vec![delete("deleted"), delete("again"), add("again", "new"), change]);
+
+        let tokens = Tokens::default();
+        tokens.note(names.map(|name| issued(name, name)).into());
+        let valid = || names.map(|name| tokens.user_of(name.as_bytes(), Duration::MAX).is_some());
+        tokens.forget_ended(&before, &now);
+        assert_eq!(valid(), [true, false, false, false]);
+        tokens.forget_ended(&now, &users_after(vec![AuthChange::Disable]));
+        assert_eq!(valid(), [false; 4]);
     }
 }

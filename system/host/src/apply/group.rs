@@ -240,6 +240,12 @@ impl GroupApplier {
         let (applied, _) = view.applied();
         // Events before the view: a watcher that sees the revision must find its events in the buffer.
         self.group.feed.push(&published.events, &published.unlisted, &view)?;
+        let (before, users) = (self.group.view.load().auth().clone(), view.auth());
+        let have_users_changed = self.group.id == GroupId(0)
+            && (before.enabled(), before.revision()) != (users.enabled(), users.revision());
+        if have_users_changed {
+            self.services.tokens.forget_ended(&before, users);
+        }
         // Tokens before the barrier opens: a client that waits for the index in its token must find the token.
         self.services.tokens.note(published.tokens);
         let (revision, swept) = (view.revision(), view.swept());
@@ -270,6 +276,9 @@ impl GroupApplier {
         if wakes_watchers {
             // They check their permissions again. After a compaction, idle ones are told the newest revision.
             self.group.feed.ears().wake_all();
+        }
+        if have_users_changed {
+            self.services.tokens.signal_user_change();
         }
         self.group.swept.send_if_modified(|known| std::mem::replace(known, swept) != swept);
         Ok(())
@@ -304,7 +313,6 @@ impl GroupApplier {
         self.group.pins.with(|pins| pins.skip_to(cut));
         self.has_leftovers = true;
         self.fingerprints().clear();
-        self.services.tokens.forget_all();
         self.group.feed.reset(self.applier.revision());
         self.publish()?;
         self.group.feed.ears().reset(self.applier.revision());
