@@ -157,6 +157,11 @@ pub struct Route {
     pub name: String,
 }
 
+/// The method and the path of each endpoint. A path that ends with `/` is followed by a name.
+pub fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ROUTES.iter().map(|(method, path, _)| (*method, *path))
+}
+
 /// Finds the endpoint, or says why there is none.
 pub fn find(method: &str, path: &str) -> Result<Route> {
     let has_path = |(_, own, _): &&(&str, &str, Endpoint)| {

@@ -1,6 +1,6 @@
 //! Routes each gRPC call to the services of its keyspace, after it has identified the caller.
 
-use crate::access::caller;
+use crate::access::admission;
 use crate::keyspace::forward::{CUT, FORWARDED, cut_in};
 use crate::keyspace::{Destination, Keyspaces, Target};
 use crate::monitor::measure;
@@ -45,7 +45,8 @@ impl Router {
         {
             return not_applied(&errors::failed(&failure));
         }
-        let mut response = caller::authorize(service, request, |request| self.pass(request)).await;
+        let mut response =
+            admission::authorize(service, request, |request| self.pass(request)).await;
         if cut.is_some() {
             response.headers_mut().insert(CUT, service.host.cut().into());
         }

@@ -1,6 +1,6 @@
 //! Identifies the caller of a request and checks its rights.
 //!
-//! Every request passes [`authorize`] before it reaches a service. That function identifies the caller, refuses what
+//! Every request passes [`super::admission`] before it reaches a service. That module identifies the caller, refuses what
 //! the table in [`crate::access::rights`] does not allow, and puts a [`Known`] into the request's extensions. While
 //! authentication is off it does nothing. A service takes the caller of a log entry from [`Service::caller`], and calls
 //! [`Service::may_read`] before it reads.
@@ -12,24 +12,19 @@
 //! no user. A client that adds the metadata only loses the identity in its certificate.
 
 use crate::access::identity::PeerIdentity;
-use crate::access::rights::{Needs, is_long, needs};
-use crate::audit::{self, Call};
+use crate::access::login::Login;
+use crate::audit;
 use crate::errors;
-use crate::keyspace::Destination;
 use crate::keyspace::forward::FORWARDED;
 use crate::monitor::measure;
 use crate::service::Service;
 use bytes::Bytes;
 use quorate_host::View;
 use quorate_store::touch::{Right, Span, Touch};
-use quorate_store::{Auth, Caller, DEFAULT_KEYSPACE, KeyRange, StoreError, User};
-use quorate_wire::KEYSPACE_METADATA;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_store::{Auth, Caller, KeyRange, User};
 use std::time::{Duration, Instant};
-use tonic::body::Body;
-use tonic::codegen::http::{HeaderMap, Request as HttpRequest, Response as HttpResponse};
-use tonic::transport::server::TcpConnectInfo;
-use tonic::{Code, Request, Status};
+use tonic::codegen::http::{HeaderMap, Request as HttpRequest};
+use tonic::{Request, Status};
 
 /// How long a member waits until it has applied the log entry that issued a token.
 pub const TOKEN_PATIENCE: Duration = Duration::from_secs(2);
@@ -67,11 +62,36 @@ pub struct Known {
     caller: Caller,
     /// The token carries the auth revision at which it was signed.
     pinned: bool,
-    /// The token is invalid.
-    refused: bool,
+    /// `None` without a user, and if a certificate names one that does not exist.
+    login: Option<Login>,
+    /// Why the token does not count.
+    refusal: Option<fn() -> Status>,
 }
 
 impl Known {
+    /// The credentials of a request, which nobody has checked yet.
+    pub(super) fn unchecked<B>(request: &HttpRequest<B>) -> Known {
+        let credentials = Credentials::of(request.headers(), request.extensions().get());
+        Known { credentials, ..Known::default() }
+    }
+
+    /// A caller of another protocol than gRPC, who has shown the password of this login.
+    pub fn by_password(login: Login, users: &Auth) -> Known {
+        let credentials = Credentials { token: None, common_name: Some(login.user().clone()) };
+        let caller = named(login.user().clone(), users.revision());
+        Known { credentials, caller, login: Some(login), ..Known::default() }
+    }
+
+    /// The caller's login, if the caller is a user that exists.
+    pub fn login(&self) -> Option<&Login> {
+        self.login.as_ref()
+    }
+
+    /// True if the request has a token or a certificate, valid or not.
+    pub(super) fn has_credentials(&self) -> bool {
+        self.credentials.token.is_some() || self.credentials.common_name.is_some()
+    }
+
     /// The caller of a request; no user while authentication is off.
     pub fn of<T>(request: &Request<T>) -> Known {
         request.extensions().get::<Known>().cloned().unwrap_or_default()
@@ -97,12 +117,20 @@ impl Known {
 
     /// True if the credentials were checked: they identify a user, or they are invalid.
     pub fn is_identified(&self) -> bool {
-        self.refused || self.user().is_some()
+        self.refusal.is_some() || self.user().is_some()
     }
 
-    fn good(&self) -> Result<&Known, Status> {
-        if self.refused { Err(errors::invalid_auth_token()) } else { Ok(self) }
+    /// The caller as log entries name it.
+    ///
+    /// # Errors
+    /// The token does not count.
+    pub(super) fn caller(&self) -> Result<&Caller, Status> {
+        self.refusal.map_or(Ok(&self.caller), |refusal| Err(refusal()))
     }
+}
+
+fn named(user: Bytes, auth_revision: u64) -> Caller {
+    Caller { user: User::Named(user), auth_revision, fences: Vec::new() }
 }
 
 impl Service {
@@ -114,7 +142,7 @@ impl Service {
         let fences = crate::access::fence::of_request(request.metadata())?;
         match request.extensions().get::<Known>() {
             None => Ok(Caller { fences, ..Caller::default() }),
-            Some(known) => Ok(Caller { fences, ..known.good()?.caller.clone() }),
+            Some(known) => Ok(Caller { fences, ..known.caller()?.clone() }),
         }
     }
 
@@ -127,30 +155,43 @@ impl Service {
         }
     }
 
-    /// Identifies a caller of another protocol than gRPC: by its token, or else by a name that a password or a certificate has
-    /// proved.
+    /// Identifies a caller of another protocol than gRPC: by its token, or else by the name in its certificate.
     pub async fn identify_by(&self, token: Option<Bytes>, name: Option<Bytes>) -> Known {
         let credentials = Credentials { token, common_name: name };
+        self.identify_first(Known { credentials, ..Known::default() }).await
+    }
+
+    /// Identifies the caller of a new request. Its token may be newer than this member's state.
+    pub(super) async fn identify_first(&self, Known { credentials, .. }: Known) -> Known {
         self.await_token(&credentials).await;
-        self.identify(credentials, self.view().auth())
+        let view = self.view();
+        let known = self.identify(credentials, view.auth());
+        if known.refusal.is_none() || known.caller.auth_revision <= view.auth().revision() {
+            return known;
+        }
+        // After a failure, the state that this member has decides.
+        let _ = tokio::time::timeout(TOKEN_PATIENCE, Box::pin(self.linearizable())).await;
+        self.identify(known.credentials, self.view().auth())
     }
 
     fn identify(&self, credentials: Credentials, users: &Auth) -> Known {
-        let auth_revision = users.revision();
-        let named = |user: Bytes, auth_revision, pinned| Known {
-            credentials: credentials.clone(),
-            caller: Caller { user: User::Named(user), auth_revision, fences: Vec::new() },
-            pinned,
-            refused: false,
+        let proved = match (&credentials.token, &credentials.common_name) {
+            (Some(token), _) => self.tokens.read(token, self.host.tokens()),
+            (None, Some(name)) => Some((name.clone(), None)),
+            (None, None) => return Known { credentials, ..Known::default() },
         };
-        match (&credentials.token, &credentials.common_name) {
-            (Some(token), _) => match self.tokens.read(token, self.host.tokens()) {
-                Some((user, None)) => named(user, auth_revision, false),
-                Some((user, Some(signed_at))) => named(user, signed_at, true),
-                None => Known { credentials, refused: true, ..Known::default() },
-            },
-            (None, Some(name)) => named(name.clone(), auth_revision, false),
-            (None, None) => Known { credentials, ..Known::default() },
+        let Some((user, signed)) = proved else {
+            let refusal = Some(errors::invalid_auth_token as fn() -> Status);
+            return Known { credentials, refusal, ..Known::default() };
+        };
+        let login = Login::of(users, &user);
+        let is_valid = signed.as_ref().is_none_or(|signed| signed.is_of(login.as_ref(), users));
+        Known {
+            credentials,
+            pinned: signed.is_some(),
+            caller: named(user, signed.map_or(users.revision(), |signed| signed.revision)),
+            login: login.filter(|_| is_valid),
+            refusal: (!is_valid).then_some(errors::auth_old_revision as fn() -> Status),
         }
     }
 
@@ -174,7 +215,7 @@ impl Service {
     /// Why not, in etcd's words.
     pub fn may_read(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
         audit::note_span(span, Right::Read);
-        self.may_touch(known, view, span, Right::Read)?;
+        self.may_touch(known, view, span, Right::Read).inspect_err(audit::note_failure)?;
         readable_in_shard(view, span)
     }
 
@@ -199,6 +240,7 @@ impl Service {
     /// # Errors
     /// Why not, in etcd's words.
     pub fn may_write(&self, known: &Known, view: &View, span: Span<'_>) -> Result<(), Status> {
+        audit::note_span(span, Right::Write);
         self.may_touch(known, view, span, Right::Write)
     }
 
@@ -278,6 +320,7 @@ impl Service {
         view: &View,
         txn: &quorate_store::Txn,
     ) -> Result<(), Status> {
+        audit::note_txn(txn);
         let keyspace = self.host.keyspace_id();
         self.may(known, view, |auth, caller| {
             let keys = |lease| view.lease_keys(lease);
@@ -306,6 +349,7 @@ impl Service {
         lease: i64,
         right: Right,
     ) -> Result<(), Status> {
+        audit::note_lease(lease, right);
         let keyspace = self.host.keyspace_id();
         self.may(known, view, |auth, caller| {
             auth.check_named(caller).map_err(errors::unauthorized)?;
@@ -337,13 +381,14 @@ impl Service {
         if !auth.enabled() {
             return Ok(());
         }
-        let mut caller = known.good()?.caller.clone();
+        let mut caller = known.caller()?.clone();
         if !known.pinned && known.user().is_some() {
             // A simple token or a certificate says only who the user is: the rights are those of this view.
             caller.auth_revision = auth.revision();
         } else if known.pinned && caller.auth_revision != auth.revision() {
             return Err(errors::auth_old_revision());
         }
+        known.login().map_or(Ok(()), |login| login.check(&auth))?;
         let keyspace = self.host.keyspace_id();
         if keyspace != 0 {
             // A stream without keys, such as one that renews an empty lease, needs a right in the keyspace too.
@@ -360,94 +405,6 @@ fn readable_in_shard(view: &View, span: Span<'_>) -> Result<(), Status> {
     }
     let (key, end) = (Bytes::copy_from_slice(span.key), Bytes::copy_from_slice(span.end));
     view.shard().admit_read(&KeyRange { key, end }).map_err(|error| crate::shards::refused(&error))
-}
-
-/// Identifies the caller of a request, checks its rights, and passes the request to its service with `next`. Records
-/// the call in the audit log.
-pub async fn authorize<N: Future<Output = HttpResponse<Body>>>(
-    service: &Service,
-    mut request: HttpRequest<Body>,
-    next: impl FnOnce(HttpRequest<Body>) -> N,
-) -> HttpResponse<Body> {
-    let Some(rpc) = Rpc::of_path(request.uri().path()) else { return next(request).await };
-    let Some(audit) = &service.audit else {
-        return match identify_caller(service, rpc, &mut request).await {
-            (_, Ok(())) => next(request).await,
-            (_, Err(refusal)) => refusal.into_http(),
-        };
-    };
-    let peer = request.extensions().get::<TcpConnectInfo>().and_then(|info| info.remote_addr);
-    let (user, admitted) = identify_caller(service, rpc, &mut request).await;
-    let keyspace = request.headers().get(KEYSPACE_METADATA).cloned();
-    let call = Call { rpc, user, peer };
-    let recorded = match &admitted {
-        Ok(()) => audit.record_intent(&call, needs(rpc)).await,
-        Err(_) => Ok(()),
-    };
-    let work = async {
-        if let Some(name) = keyspace.filter(|name| name != DEFAULT_KEYSPACE) {
-            audit::note_keyspace(&String::from_utf8_lossy(name.as_bytes()));
-        }
-        match (admitted, recorded) {
-            (Err(refusal), _) => refusal.into_http(),
-            (Ok(()), Err(why)) => errors::not_audited(&why).into_http(),
-            (Ok(()), Ok(())) => next(request).await,
-        }
-    };
-    audit.record_call(&service.host, call, work, outcome_of).await
-}
-
-/// The status code of a response, and whether the caller was allowed to make the call.
-fn outcome_of(response: &HttpResponse<Body>) -> (i32, bool) {
-    let Some(status) = Status::from_header_map(response.headers()) else { return (0, true) };
-    let code = status.code();
-    let unknown = [errors::user_empty(), errors::auth_old_revision()];
-    let unnamed = unknown.iter().any(|known| known.message() == status.message());
-    let refused = matches!(code, Code::PermissionDenied | Code::Unauthenticated) || unnamed;
-    (code.into(), !refused)
-}
-
-/// Identifies the caller, stores it in the request, and checks the table of rights.
-async fn identify_caller(
-    service: &Service,
-    rpc: Rpc,
-    request: &mut HttpRequest<Body>,
-) -> (Option<Bytes>, Result<(), Status>) {
-    let credentials = |request: &HttpRequest<Body>| {
-        Credentials::of(request.headers(), request.extensions().get::<PeerIdentity>())
-    };
-    if Destination::of(request).is_some()
-        && let Err(refusal) = service.confirm_users().await
-    {
-        return (None, Err(refusal));
-    }
-    if !service.view().auth().enabled() {
-        if is_long(rpc) {
-            // The stream may still be open when authentication is turned on.
-            let known = Known { credentials: credentials(request), ..Known::default() };
-            request.extensions_mut().insert(known);
-        }
-        return (None, Ok(()));
-    }
-    let credentials = credentials(request);
-    service.await_token(&credentials).await;
-    let view = service.view();
-    let known = service.identify(credentials, view.auth());
-    let (user, admitted) = (known.user().cloned(), admit(needs(rpc), &known, &view));
-    request.extensions_mut().insert(known);
-    (user, admitted)
-}
-
-/// Checks only the table of rights. Rights on keys are checked later.
-fn admit(needs: Needs, known: &Known, view: &View) -> Result<(), Status> {
-    let refused = |error| errors::refused(&StoreError::Auth(error));
-    let auth = view.auth();
-    match needs {
-        Needs::Nothing | Needs::KeysInStream => Ok(()),
-        Needs::Anybody | Needs::RootInLog => known.good().map(drop),
-        Needs::User | Needs::Keys => auth.check_named(&known.good()?.caller).map_err(refused),
-        Needs::Root => auth.check_root(&known.good()?.caller).map_err(refused),
-    }
 }
 
 #[cfg(test)]

@@ -110,7 +110,8 @@ pub fn needs(rpc: Rpc) -> Needs {
     }
 }
 
-/// True for calls that may last long, because they stream or wait. Users and roles may change meanwhile.
+/// True for calls that may last long, because they stream or wait. They are ended when their caller's login ends. A consumer that
+/// waits for events is not among them: it may be about to commit, so it checks its caller itself.
 pub fn is_long(rpc: Rpc) -> bool {
     matches!(
         rpc,
@@ -118,7 +119,10 @@ pub fn is_long(rpc: Rpc) -> bool {
             | Rpc::WatchWatch
             | Rpc::StreamsSubscribe
             | Rpc::DataScan
+            | Rpc::CutBegin
             | Rpc::CutScan
+            | Rpc::BackupSave
+            | Rpc::MaintenanceSnapshot
             | Rpc::DataWatch
             | Rpc::ConfigWatch
             | Rpc::MonitorWatch

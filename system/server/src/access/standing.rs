@@ -6,15 +6,12 @@
 //!
 //! - A token that expires does not end the stream. It was valid at the beginning, and an idle watcher cannot send another.
 //! - A permission that was revoked no longer counts, see [`StreamAuthorization::may_read`].
-//! - A changed password or a deleted user ends the streams that were opened before. A new user with the same name is another
-//!   user.
+//! - A changed password or a deleted user ends the stream at once, see [`super::login`].
 //! - A stream that was opened while authentication was off gets its user when authentication is turned on, if the
 //!   request had a certificate or a token that is valid then. Otherwise it has no user, and ends.
 
 use crate::access::caller::Known;
-use crate::errors;
 use crate::service::Service;
-use bytes::Bytes;
 use quorate_host::View;
 use quorate_store::Auth;
 use quorate_store::touch::{Right, Span};
@@ -24,8 +21,6 @@ use tonic::Status;
 #[derive(Clone, Debug)]
 pub struct StreamAuthorization {
     known: Known,
-    /// The hash of the user's password when the user was identified.
-    password: Option<Bytes>,
     /// The auth revision of the last check; 0 while authentication was off.
     checked_at: u64,
 }
@@ -35,21 +30,15 @@ fn revision_of(users: &Auth) -> u64 {
     if users.enabled() { users.revision() } else { 0 }
 }
 
-fn password_of(known: &Known, users: &Auth) -> Option<Bytes> {
-    let user = known.user().and_then(|name| users.user(name));
-    user.and_then(|user| user.password.clone())
-}
-
 impl StreamAuthorization {
     /// The caller that opens a stream.
     pub fn of(known: Known, users: &Auth) -> StreamAuthorization {
-        let (password, checked_at) = (password_of(&known, users), revision_of(users));
-        StreamAuthorization { known, password, checked_at }
+        StreamAuthorization { known, checked_at: revision_of(users) }
     }
 
     /// Replaces the caller after it was identified again, by the same token or certificate.
-    pub fn renew(&mut self, known: Known, users: &Auth) {
-        (self.password, self.known) = (password_of(&known, users), known);
+    pub fn renew(&mut self, known: Known) {
+        self.known = known;
     }
 
     /// True when users, roles, or the use of authentication have changed since the last call.
@@ -126,7 +115,12 @@ impl StreamAuthorization {
         Ok(service.may_manage(&self.known, view).is_ok())
     }
 
-    /// Checks that the user is still the one that was identified.
+    /// The caller, as the last check has found it.
+    pub fn known(&self) -> &Known {
+        &self.known
+    }
+
+    /// Prepares the caller for a check by the current users and roles.
     fn confirm(&mut self, service: &Service, view: &View) -> Result<(), Status> {
         let users = service.confirmed_users(view)?;
         if !users.enabled() {
@@ -134,16 +128,8 @@ impl StreamAuthorization {
         }
         if !self.known.is_identified() {
             self.known = service.identify_again(&self.known, &users);
-            self.password = password_of(&self.known, &users);
         }
         self.known = std::mem::take(&mut self.known).unpinned();
-        let Some(name) = self.known.user() else { return Ok(()) };
-        let is_there = users.user(name).is_some();
-        if self.password.is_some()
-            && !(is_there && password_of(&self.known, &users) == self.password)
-        {
-            return Err(errors::invalid_auth_token());
-        }
         Ok(())
     }
 }

@@ -15,7 +15,7 @@ use crate::service::Service;
 use crate::transact::not_applied;
 use quorate_host::{GroupId, View};
 use quorate_store::touch::{self, Touch};
-use quorate_store::{Action, Auth, Caller};
+use quorate_store::{Action, Auth, Caller, validate};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -117,15 +117,25 @@ impl Service {
         Ok(())
     }
 
-    /// Checks a write to another keyspace than the default one, whose log does not know the users.
+    /// Checks the rights for a write, before any limit. The logs of other keyspaces than the default one do not know the users.
     ///
     /// # Errors
     /// Why the caller may not write this, in etcd's words.
     pub async fn check_write(&self, caller: &Caller, action: &Action) -> Result<(), Status> {
         let keyspace = self.host.keyspace_id();
         let mut view = self.view();
-        if keyspace == 0 || !self.confirmed_users(&view)?.enabled() {
+        if !self.confirmed_users(&view)?.enabled() {
             return Ok(());
+        }
+        if keyspace == 0 {
+            // The log has the last word, also about the keys of leases. But a write without a right must not raise an alarm.
+            let judge = |view: &View| view.auth().authorize_in(caller, 0, action, |_| Ok(vec![]));
+            if validate::cost(action) == 0 || judge(&view).is_ok() {
+                return Ok(());
+            }
+            // This member may not know of a new permission yet.
+            let view = self.linearizable().await.map_err(not_applied)?;
+            return judge(&view).map_err(errors::unreadable);
         }
         if needs_keys_of_a_lease(action) {
             // This member may not know yet which keys are attached to the lease.

@@ -6,18 +6,26 @@
 //! call on keys is served even if it cannot be recorded, and is counted as lost.
 //!
 //! The keys of a call are noted while it is served ([`note`], [`note_span`]), by its task and by the tasks that it starts
-//! and waits for ([`sharing_notes`]). If a client goes away before the response, the record says so.
+//! and waits for ([`sharing_notes`]). If a client goes away before the response, the record says so. A record has a
+//! bounded size, whatever its call has sent.
 
 pub mod chain;
+mod notes;
 mod writer;
 
+pub(crate) use notes::{
+    is_refusal, note_failure, note_keyspaces, note_lease, note_member, note_refusal, note_role,
+    note_txn, note_user, without_notes,
+};
+pub use notes::{note, note_keyspace, note_span, sharing_notes};
 pub use writer::{AuditOptions, files};
 
 use crate::access::rights::Needs;
 use bytes::Bytes;
+use notes::{NOTES, Notes, take};
 use quorate_host::Host;
-use quorate_store::touch::{Right, Span, Touch};
-use quorate_store::{Action, AuthChange, Grant, KeyRange};
+use quorate_store::Action;
+use quorate_store::touch::{Right, Span};
 use quorate_wire::etcd::rpcs::Rpc;
 use serde_json::{Value, json};
 use std::borrow::Cow;
@@ -30,27 +38,8 @@ use writer::{Entry, Order, Position, Writer};
 
 /// Most records that wait for the writer. Calls wait when the queue is full.
 const QUEUE: usize = 4_096;
-/// Most key ranges that a record lists. Further ranges are only counted.
-const MAX_TOUCHES: usize = 32;
 /// How often records are synced and applied checkpoints are written.
 const TICK: Duration = Duration::from_secs(1);
-
-#[derive(Default)]
-struct Notes {
-    touches: Vec<Value>,
-    more: u64,
-    subject: Option<String>,
-    /// The keyspace that the call names, if it is not the default one.
-    keyspace: Option<String>,
-}
-
-tokio::task_local! {
-    static NOTES: Arc<Mutex<Notes>>;
-}
-
-fn take(notes: &Mutex<Notes>) -> Notes {
-    std::mem::take(&mut *notes.lock().expect("no holder of this lock panics"))
-}
 
 /// The audit log of a running member.
 pub struct Audit {
@@ -87,27 +76,16 @@ impl Call {
 }
 
 impl NamedCall {
-    fn fields(&self, notes: Notes, rest: &[(&str, Value)]) -> String {
+    fn fields(&self, notes: Notes, rest: &[(&'static str, Value)]) -> String {
         let millis = quorate_host::time_of_day().as_millis();
-        let user = self.user.as_ref().map(|user| String::from_utf8_lossy(user).into_owned());
+        let user = self.user.as_ref().map(|user| notes::name(user));
         let mut fields = vec![
             ("time", json!(millis as u64)),
             ("user", json!(user)),
             ("peer", json!(self.peer.map(|peer| peer.to_string()))),
             ("call", json!(self.name)),
         ];
-        if let Some(keyspace) = notes.keyspace {
-            fields.push(("keyspace", json!(keyspace)));
-        }
-        if let Some(subject) = notes.subject {
-            fields.push(("subject", json!(subject)));
-        }
-        if !notes.touches.is_empty() {
-            fields.push(("touches", Value::Array(notes.touches)));
-        }
-        if notes.more > 0 {
-            fields.push(("more", json!(notes.more)));
-        }
+        fields.extend(notes.fields());
         fields.extend(rest.iter().cloned());
         let fields = fields.iter().map(|(name, value)| format!("\"{name}\":{value}"));
         fields.collect::<Vec<_>>().join(",")
@@ -211,11 +189,24 @@ impl Audit {
         allowed: bool,
         revision: i64,
     ) {
-        let mut notes = Notes { keyspace: keyspace.map(str::to_owned), ..Notes::default() };
+        let mut notes = Notes::in_keyspace(keyspace);
         notes.add(span, Right::Read);
         let call = Call { rpc: Rpc::WatchWatch, user, peer: None }.named();
         let rest = [("allowed", json!(allowed)), ("revision", json!(revision))];
         self.put_now(call.fields(notes, &rest));
+    }
+
+    /// Records that a stream has ended because its caller has no right, or has it no longer.
+    pub(crate) fn record_refused_stream(
+        &self,
+        host: &Host,
+        call: &Call,
+        keyspace: Option<&str>,
+        code: tonic::Code,
+    ) {
+        let notes = Arc::new(Mutex::new(Notes::in_keyspace(keyspace)));
+        let (call, outcome) = (call.named(), Some((code.into(), false)));
+        drop(OpenCall { audit: self, host, call, notes, outcome, is_done: false });
     }
 
     /// Asks the writer every second to sync. Never returns.
@@ -290,9 +281,13 @@ impl OpenCall<'_> {
     /// The fields of the call's record.
     fn record(&self) -> String {
         let revision = ("revision", json!(self.host.view().revision()));
-        let notes = take(&self.notes);
+        let mut notes = take(&self.notes);
         match self.outcome {
             Some((code, allowed)) => {
+                let allowed = allowed && !notes.is_refused;
+                if !allowed && self.call.user.is_none() {
+                    notes.keep_first_touch();
+                }
                 let rest = [("allowed", json!(allowed)), ("code", json!(code)), revision];
                 self.call.fields(notes, &rest)
             }
@@ -308,116 +303,6 @@ impl Drop for OpenCall<'_> {
             self.audit.put_now(self.record());
         }
     }
-}
-
-impl Notes {
-    fn add(&mut self, span: Span<'_>, right: Right) {
-        if self.touches.len() == MAX_TOUCHES {
-            self.more += 1;
-            return;
-        }
-        let right = match right {
-            Right::Read => "r",
-            Right::Write => "w",
-        };
-        let text = |bytes: &[u8]| bytes.escape_ascii().to_string();
-        self.touches.push(json!([right, text(span.key), text(span.end)]));
-    }
-}
-
-fn with_notes(add: impl FnOnce(&mut Notes)) {
-    // Without an audit log, and for a member's own actions, there are no notes.
-    let _ = NOTES.try_with(|notes| {
-        add(&mut notes.lock().expect("no holder of this lock panics"));
-    });
-}
-
-/// Wraps the work of a spawned task, so that the keys it touches are noted for the call that waits for it.
-pub fn sharing_notes<W: Future>(work: W) -> impl Future<Output = W::Output> {
-    let notes = NOTES.try_with(Arc::clone).ok();
-    async move {
-        match notes {
-            Some(notes) => NOTES.scope(notes, work).await,
-            None => work.await,
-        }
-    }
-}
-
-/// Wraps work whose keys the caller has noted already.
-pub(crate) fn without_notes<W: Future>(work: W) -> impl Future<Output = W::Output> {
-    NOTES.scope(Arc::default(), work)
-}
-
-/// Notes the user that tries to log in.
-pub(crate) fn note_user(name: &[u8]) {
-    // Anybody may send a name of any length.
-    let name = String::from_utf8_lossy(&name[..name.len().min(256)]);
-    with_notes(|notes| notes.subject = Some(format!("user {name}")));
-}
-
-/// Notes the keys that an action touches, and the subject of a change to users and roles.
-pub fn note(action: &Action) {
-    with_notes(|notes| {
-        let _ = quorate_store::touch::visit(action, &mut |touch| -> Result<(), ()> {
-            match touch {
-                Touch::Keys { span, right, .. } => notes.add(span, right),
-                Touch::LeaseKeys { id } => {
-                    notes.touches.push(json!(["w", format!("keys of lease {id:x}"), ""]));
-                }
-            }
-            Ok(())
-        });
-        if let Action::Auth(change) = action {
-            notes.subject = Some(subject(change));
-        }
-    });
-}
-
-/// Notes the keyspace that a call names.
-pub fn note_keyspace(name: &str) {
-    with_notes(|notes| notes.keyspace = Some(name.to_owned()));
-}
-
-/// Notes a range of keys.
-pub fn note_span(span: Span<'_>, right: Right) {
-    with_notes(|notes| notes.add(span, right));
-}
-
-/// The users, roles and permissions that a change is about, without any password.
-fn subject(change: &AuthChange) -> String {
-    let text = |name: &Bytes| String::from_utf8_lossy(name).into_owned();
-    match change {
-        AuthChange::Enable | AuthChange::Disable => "authentication".to_owned(),
-        AuthChange::Authenticate { user, .. }
-        | AuthChange::UserAdd { user, .. }
-        | AuthChange::UserDelete { user }
-        | AuthChange::UserPassword { user, .. } => format!("user {}", text(user)),
-        AuthChange::UserGrantRole { user, role } | AuthChange::UserRevokeRole { user, role } => {
-            format!("user {}, role {}", text(user), text(role))
-        }
-        AuthChange::RoleAdd { role } | AuthChange::RoleDelete { role } => {
-            format!("role {}", text(role))
-        }
-        AuthChange::RoleGrant { role, grant } => granted(role, grant),
-        AuthChange::RoleRevoke { role, range } => revoked(role, range),
-        AuthChange::RoleGrantIn { keyspace, role, grant } => {
-            format!("keyspace {keyspace}, {}", granted(role, grant))
-        }
-        AuthChange::RoleRevokeIn { keyspace, role, range } => {
-            format!("keyspace {keyspace}, {}", revoked(role, range))
-        }
-    }
-}
-
-fn granted(role: &Bytes, Grant { range, allows }: &Grant) -> String {
-    let role = String::from_utf8_lossy(role);
-    let (key, end) = (range.key.escape_ascii(), range.end.escape_ascii());
-    format!("role {role}, {allows:?} on {key} to {end}")
-}
-
-fn revoked(role: &Bytes, range: &KeyRange) -> String {
-    let role = String::from_utf8_lossy(role);
-    format!("role {role}, {} to {}", range.key.escape_ascii(), range.end.escape_ascii())
 }
 
 #[cfg(test)]
@@ -454,16 +339,5 @@ mod tests {
             audit.put_now("\"user\":\"a\"".to_owned());
         }
         assert_eq!(audit.synced().await.0, 5);
-    }
-
-    #[tokio::test]
-    async fn keys_of_a_spawned_task_are_noted_for_its_call() {
-        let notes: Arc<Mutex<Notes>> = Arc::default();
-        let work = async {
-            let key = Span::key(b"k");
-            tokio::spawn(sharing_notes(async move { note_span(key, Right::Write) })).await.unwrap();
-        };
-        NOTES.scope(Arc::clone(&notes), work).await;
-        assert_eq!(take(&notes).touches, [json!(["w", "k", ""])]);
     }
 }

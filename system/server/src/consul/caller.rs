@@ -4,15 +4,16 @@
 //! commit also has keys that clients need no right on, such as tombstones.
 
 use super::Call;
-use super::reply::Failed;
+use super::reply::{Answer, Failed};
 use crate::access::caller::Known;
 use crate::access::identity::PeerIdentity;
+use crate::access::login::Login;
 use crate::audit;
 use crate::etcd::auth::AuthService;
 use crate::service::Service;
 use crate::transact::not_applied;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use http::HeaderMap;
+use http::{HeaderMap, Method};
 use quorate_consul::{Error, Query, quoted};
 use quorate_host::View;
 use quorate_store::touch::Right;
@@ -78,8 +79,8 @@ impl Credentials {
         let (token, name) = match self {
             Credentials::Token(token) => (Some(token.clone()), None),
             Credentials::Password(name, password) => {
-                check_password(service, name, password).await?;
-                (None, Some(name.clone()))
+                let login = check_password(service, name, password).await?;
+                return Ok(Known::by_password(login, service.view().auth()));
             }
             Credentials::Certificate(user) => (None, user.clone().map(|user| user.common_name)),
         };
@@ -87,26 +88,29 @@ impl Credentials {
     }
 }
 
-async fn check_password(service: &Arc<Service>, name: &str, password: &str) -> Result<(), Failed> {
-    let users = service.view().auth().clone();
-    let hash = users.user(name.as_bytes()).and_then(|user| user.password.as_ref());
-    let digest =
-        hash.map(|hash| Sha256::new_with_prefix(hash).chain_update(password).finalize().into());
+async fn check_password(
+    service: &Arc<Service>,
+    name: &str,
+    password: &str,
+) -> Result<Login, Failed> {
+    let digest = |login: &Login| -> Option<[u8; 32]> {
+        Some(Sha256::new_with_prefix(login.password()?).chain_update(password).finalize().into())
+    };
     let passwords = &service.consul.passwords;
-    if digest.is_some() && passwords.lock().get(name) == digest.as_ref() {
-        return Ok(());
+    if let Some(login) = Login::of(service.view().auth(), &name.to_owned().into())
+        && digest(&login).is_some_and(|digest| passwords.lock().get(name) == Some(&digest))
+    {
+        return Ok(login);
     }
     let checked = AuthService(service.clone()).check_password(name, password.to_owned()).await;
-    let revision = checked.map_err(|status| match status.code() {
+    let (login, _) = checked.map_err(|status| match status.code() {
         Code::Unavailable | Code::DeadlineExceeded => not_applied(status).into(),
         _ => denied("the user name or the password is wrong"),
     })?;
-    if let Some(digest) = digest.filter(|_| revision == users.revision()) {
-        let mut passwords = passwords.lock();
-        passwords.retain(|name, _| users.user(name.as_bytes()).is_some());
-        passwords.insert(name.to_owned(), digest);
-    }
-    Ok(())
+    let (view, mut passwords) = (service.view(), passwords.lock());
+    passwords.retain(|name, _| view.auth().user(name.as_bytes()).is_some());
+    passwords.extend(digest(&login).map(|digest| (name.to_owned(), digest)));
+    Ok(login)
 }
 
 fn denied(why: &str) -> Failed {
@@ -144,6 +148,18 @@ pub fn check(
 }
 
 impl Call<'_> {
+    /// Carries the request out. A blocking query ends with its caller's login. A write runs to its end, so that its outcome is known.
+    pub(super) async fn while_logged_in(&self, method: &Method) -> Answer {
+        let answer = std::pin::pin!(self.carry_out());
+        let may_wait = method == Method::GET && self.query.has("index");
+        let Some(login) = self.known.login().filter(|_| may_wait) else { return answer.await };
+        tokio::select! {
+            biased;
+            _ = login.ended(&self.service.host) => Err(unidentified()),
+            answer = answer => answer,
+        }
+    }
+
     /// Refuses a caller who is no user while authentication is on.
     pub(super) fn require_user(&self) -> Result<(), Failed> {
         self.service

@@ -160,7 +160,7 @@ async fn audited(
     let work = async {
         credentials.note();
         let (known, body) = (known?, read_body(body).await?);
-        Call { service, credentials, known, route, query, body }.carry_out().await
+        Call { service, credentials, known, route, query, body }.while_logged_in(&head.method).await
     };
     let Some(audit) = &service.audit else { return work.await };
     let call = NamedCall { name, user, peer: client.address };

@@ -219,6 +219,9 @@ async fn run_all<W: Future<Output = operation_result::Kind> + Send + 'static>(
         let (number, (kind, access)) =
             ended.map_err(|error| Status::internal(error.to_string()))?;
         access.into_iter().for_each(measure::Access::note);
+        if let operation_result::Kind::Failure(failure) = &kind {
+            audit::note_failure(&Status::new(failure.code.into(), &failure.message));
+        }
         results[number].kind = Some(kind);
     }
     Ok(pb::DataBatchResponse { results })

@@ -8,6 +8,8 @@
 //! cluster.
 
 use crate::access::caller::Known;
+use crate::access::login::Login;
+use crate::audit;
 use crate::errors;
 use crate::errors::settled;
 use crate::keyspace;
@@ -71,15 +73,21 @@ impl AuthService {
         Ok(hash.into())
     }
 
-    /// Checks a password against the newest state and returns the auth revision of that state.
-    pub(crate) async fn check_password(&self, name: &str, password: String) -> Result<u64, Status> {
+    /// Checks a password against the newest state and returns the login and the auth revision of that state.
+    pub(crate) async fn check_password(
+        &self,
+        name: &str,
+        password: String,
+    ) -> Result<(Login, u64), Status> {
+        audit::note_user(name.as_bytes());
         let view = self.0.linearizable().await?;
         let auth = view.auth();
         if !auth.enabled() {
             return Err(errors::auth_not_enabled());
         }
-        let user = auth.user(name.as_bytes()).ok_or_else(errors::authentication_failed)?;
-        let hash = user.password.clone().ok_or_else(errors::no_password_user)?;
+        let login = Login::of(auth, &name.to_owned().into());
+        let login = login.ok_or_else(errors::authentication_failed)?;
+        let hash = login.password().cloned().ok_or_else(errors::no_password_user)?;
         let verify = move || {
             // The hash is empty for a user whose password was removed.
             std::str::from_utf8(&hash).is_ok_and(|hash| {
@@ -88,19 +96,19 @@ impl AuthService {
             })
         };
         let right = tokio::task::spawn_blocking(verify).await.map_err(sleeping)?;
-        if right { Ok(auth.revision()) } else { Err(errors::authentication_failed()) }
+        if right { Ok((login, auth.revision())) } else { Err(errors::authentication_failed()) }
     }
 
     /// Issues a token for a user who was identified at this revision of the users and roles. `None` if they have changed since.
     pub(crate) async fn issue_token(
         &self,
-        name: &str,
+        login: &Login,
         auth_revision: u64,
     ) -> Result<Option<pb::AuthenticateResponse>, Status> {
         let token = self.0.tokens.prefix()?;
-        let login = AuthChange::Authenticate { user: name.to_owned().into(), token };
+        let change = AuthChange::Authenticate { user: login.user().clone(), token };
         let caller = Caller { auth_revision, ..Caller::default() };
-        let outcome = self.0.write(caller, Action::Auth(login)).await?;
+        let outcome = self.0.write(caller, Action::Auth(change)).await?;
         if outcome.result == Err(StoreError::Auth(AuthError::OldRevision)) {
             return Ok(None);
         }
@@ -110,7 +118,7 @@ impl AuthService {
         };
         let token = match token {
             Some(token) => text(&token),
-            None => self.0.tokens.sign(name, signed_at)?,
+            None => self.0.tokens.sign(login, signed_at)?,
         };
         let header = self.0.header(revision);
         Ok(Some(pb::AuthenticateResponse { header, token }))
@@ -141,7 +149,7 @@ impl AuthService {
             return Ok(0);
         }
         let found = keyspace::visible(&self.0, &Known::of(request), view, &name)?;
-        found.map(|keyspace| keyspace.id).ok_or_else(|| errors::unknown_keyspace(&name))
+        found.map(|keyspace| keyspace.id).ok_or_else(|| keyspace::unseen(view, &name))
     }
 
     /// Like [`AuthService::keyspace`], for a change. Only an administrator learns whether there is such a keyspace.
@@ -214,8 +222,8 @@ impl Auth for AuthService {
     ) -> Result<Response<pb::AuthenticateResponse>, Status> {
         let pb::AuthenticateRequest { name, password } = request.into_inner();
         loop {
-            let auth_revision = self.check_password(&name, password.clone()).await?;
-            if let Some(response) = self.issue_token(&name, auth_revision).await? {
+            let (login, auth_revision) = self.check_password(&name, password.clone()).await?;
+            if let Some(response) = self.issue_token(&login, auth_revision).await? {
                 return Ok(Response::new(response));
             }
         }
@@ -239,6 +247,7 @@ impl Auth for AuthService {
         request: Request<pb::AuthUserGetRequest>,
     ) -> Result<Response<pb::AuthUserGetResponse>, Status> {
         let name = Bytes::from(request.get_ref().name.clone());
+        audit::note_user(&name);
         let view = self.look(&request, |_, user| *user == name).await?;
         let user = view.auth().user(&name).ok_or_else(errors::user_not_found)?;
         let roles = user.roles.iter().map(text).collect();
@@ -319,6 +328,7 @@ impl Auth for AuthService {
         let has = |auth: &quorate_store::Auth, user: &Bytes| {
             auth.user(user).is_some_and(|user| user.roles.contains(&name))
         };
+        audit::note_role(&name);
         let view = self.look(&request, has).await?;
         let keyspace = self.keyspace(&request, &view)?;
         view.auth().role(&name).ok_or_else(errors::role_not_found)?;

@@ -6,6 +6,7 @@
 //! [`quorate_node::strict`]).
 
 use crate::access::caller::Known;
+use crate::audit;
 use crate::errors;
 use crate::errors::settled;
 use crate::service::Service;
@@ -235,6 +236,7 @@ impl Cluster for ClusterService {
         check_urls(&peer_urls)?;
         self.check(if learner { strict::may_add_learner } else { strict::may_add })?;
         let id = self.0.host.random_member_id();
+        audit::note_member(id);
         let (name, client_urls) = (String::new(), Vec::new());
         let member = Member { id, name, peer_urls, client_urls, learner };
         let members = self.change(caller, MemberChange::Add(member)).await?;
@@ -248,6 +250,7 @@ impl Cluster for ClusterService {
     ) -> Result<Response<pb::MemberRemoveResponse>, Status> {
         let caller = self.0.caller(&request)?;
         let id = request.into_inner().id;
+        audit::note_member(id);
         self.check(|members| strict::may_remove(members, id))?;
         self.check_keyspaces(id)?;
         let members = self.change(caller, MemberChange::Remove { id }).await?;
@@ -260,6 +263,7 @@ impl Cluster for ClusterService {
     ) -> Result<Response<pb::MemberUpdateResponse>, Status> {
         let caller = self.0.caller(&request)?;
         let pb::MemberUpdateRequest { id, peer_ur_ls: peer_urls } = request.into_inner();
+        audit::note_member(id);
         check_urls(&peer_urls)?;
         let members = self.change(caller, MemberChange::Update { id, peer_urls }).await?;
         Ok(Response::new(pb::MemberUpdateResponse { header: self.header(), members }))
@@ -272,6 +276,7 @@ impl Cluster for ClusterService {
         let caller = self.0.caller(&request)?;
         self.0.may_manage(&Known::of(&request), &self.0.view())?;
         let id = request.into_inner().id;
+        audit::note_member(id);
         let members = match self.promote(caller, id).await {
             // The leader promotes learners that have caught up, and may have done so before this call.
             Err(_) if self.promoted_by_leader(id) => self.members(),

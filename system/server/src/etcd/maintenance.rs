@@ -5,7 +5,7 @@ use crate::errors::{settled, unreadable};
 use crate::member::downgrade;
 use crate::member::version::ETCD_VERSION;
 use crate::service::Service;
-use crate::{convert, errors};
+use crate::{audit, convert, errors, keyspace};
 use quorate_base::NodeId;
 use quorate_host::{GroupId, backup};
 use quorate_store::{Action, Alarm, AlarmKind, Answer, Caller};
@@ -105,7 +105,7 @@ impl Maintenance for MaintenanceService {
 
     async fn status(
         &self,
-        _request: Request<pb::StatusRequest>,
+        request: Request<pb::StatusRequest>,
     ) -> Result<Response<pb::StatusResponse>, Status> {
         let view = self.0.view();
         let status = self.0.host.status();
@@ -115,10 +115,14 @@ impl Maintenance for MaintenanceService {
         }
         errors.extend(view.alarms().iter().map(described));
         if self.0.host.group() == GroupId(0) {
+            let known = Known::of(&request);
             for host in self.0.host.all_keyspaces().iter().skip(1) {
-                let of_keyspace =
-                    |alarm| format!("{}keyspace:{} ", described(alarm), host.keyspace_name());
-                errors.extend(host.view().alarms().iter().map(of_keyspace));
+                for alarm in host.view().alarms() {
+                    let name = host.keyspace_name();
+                    if keyspace::may_name(&self.0, &known, &view, &name) {
+                        errors.push(format!("{}keyspace:{name} ", described(alarm)));
+                    }
+                }
             }
         }
         if let Some(silence) = self.0.host.stats().log_silence().filter(|time| *time >= HUNG_DISK) {
@@ -210,6 +214,7 @@ impl Maintenance for MaintenanceService {
         request: Request<pb::MoveLeaderRequest>,
     ) -> Result<Response<pb::MoveLeaderResponse>, Status> {
         let target = NodeId(request.into_inner().target_id);
+        audit::note_member(target.0);
         let me = NodeId(self.0.host.member_id());
         if self.0.host.status().leader != Some(me) {
             return Err(errors::not_leader());

@@ -42,25 +42,6 @@ fn prepare(content: &[u8]) -> (HeaderValue, Bytes) {
     (tag, compressed.expect("a vector takes all bytes").into())
 }
 
-/// The origins at which the members serve clients. The page turns to them when its own member fails.
-fn origins(front: &Front) -> impl Iterator<Item = String> {
-    let urls = front.service.host.members().into_iter().flat_map(|member| member.client_urls);
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || ":/.-".contains(c);
-    let origins = urls.map(|url| url.trim_end_matches('/').to_owned());
-    origins.filter(move |url| url.starts_with("http") && url.chars().all(is_plain))
-}
-
-/// True if a web page has sent the request that is no dashboard of this cluster, and that `--cors` does not name.
-pub fn is_from_foreign_page<B>(front: &Front, request: &Request<B>) -> bool {
-    let text = |name| request.headers().get(name).map(|it| it.to_str().unwrap_or_default());
-    let Some(origin) = text(header::ORIGIN) else { return false };
-    let host = text(header::HOST).or(request.uri().authority().map(|it| it.as_str()));
-    let as_advertised = origin.replace("://localhost:", "://127.0.0.1:");
-    let is_own = origin.split_once("://").is_some_and(|(_, rest)| Some(rest) == host);
-    let is_named = origin != "*" && front.options.cors.iter().any(|named| named == origin);
-    !(is_own || is_named || origins(front).any(|it| it == origin || it == as_advertised))
-}
-
 /// True if a browser asks for a page. Other clients find nothing at the root, as with etcd.
 pub fn is_from_browser<B>(request: &Request<B>) -> bool {
     request.headers().get(header::ACCEPT).is_some_and(|it| it.as_bytes().starts_with(b"text/html"))
@@ -97,7 +78,9 @@ pub fn answer(
     } else {
         with(StatusCode::OK, kind, content)
     };
-    let policy = origins(front).fold(POLICY.to_owned(), |policy, origin| policy + " " + &origin);
+    // The page turns to another member when its own fails.
+    let policy = super::origin::of_members(front)
+        .fold(POLICY.to_owned(), |policy, origin| policy + " " + &origin);
     response.headers_mut().extend([
         (header::CONTENT_SECURITY_POLICY, policy.parse().expect("the origins are plain")),
         (header::ETAG, tag.clone()),

@@ -4,7 +4,7 @@ use super::body::RequestBody;
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
 use super::listen::Serves;
-use super::pages;
+use super::{origin, pages};
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Request, Response, Version};
 use hyper::body::Incoming;
@@ -26,7 +26,7 @@ impl hyper::service::Service<Request<Incoming>> for Connection {
         }
         let is_grpc = request.version() == Version::HTTP_2 && is_grpc(request.headers());
         let serves_grpc = matches!(self.serves, Serves::Everything | Serves::Grpc);
-        if is_grpc && serves_grpc {
+        if is_grpc && serves_grpc && !origin::is_refused(&self.front, &request) {
             request.extensions_mut().insert(self.addresses.clone());
             if let Some(identity) = &self.identity {
                 request.extensions_mut().insert(identity.clone());

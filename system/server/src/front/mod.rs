@@ -17,6 +17,7 @@ mod dashboard;
 mod dispatch;
 pub mod gateway;
 pub mod listen;
+mod origin;
 mod pages;
 pub mod stream;
 pub mod waiting;

@@ -5,15 +5,15 @@ use super::answer::{JSON, not_found, only_get, text, with};
 use super::body::RequestBody;
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
-use super::dashboard;
 use super::gateway::transcode::OWN;
 use super::listen::Serves;
+use super::{dashboard, origin};
 use crate::member::health;
 use crate::member::version::{ETCD_VERSION, cluster_version};
 use crate::metrics::variables;
 use crate::monitor::measure;
-use http::header::{HOST, ORIGIN};
-use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
+use http::header::HOST;
+use http::{HeaderValue, Method, Request, Response, StatusCode};
 use quorate_wire::etcd::rpcs::Rpc;
 
 /// The prefix of the gateway's calls to etcd's services, and an old one that etcd still accepts.
@@ -48,26 +48,17 @@ pub async fn answer(
         };
         return ResponseBody::answer(response, None, false);
     }
-    let origin = allowed_origin(front, &request);
+    if origin::is_refused(front, &request) {
+        return origin::refusal();
+    }
+    let allowed = origin::allowed(front, &request);
     let mut response = if request.method() == Method::OPTIONS {
         with(StatusCode::OK, super::answer::TEXT, "")
     } else {
         page(connection, request).await
     };
-    if let Some(origin) = origin {
-        let headers = response.headers_mut();
-        let words = [
-            ("access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE"),
-            (
-                "access-control-allow-headers",
-                "accept, content-type, authorization, quorate-keyspace, quorate-session, quorate-session-guarantees, quorate-session-wait-ms",
-            ),
-            ("access-control-expose-headers", "quorate-session"),
-        ];
-        for (name, value) in words {
-            headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
-        }
-        headers.insert(HeaderName::from_static("access-control-allow-origin"), origin);
+    if let Some(allowed) = allowed {
+        origin::allow(allowed, response.headers_mut());
     }
     response
 }
@@ -97,9 +88,8 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     let call = path.strip_prefix(GATEWAY).or_else(|| path.strip_prefix(OLD_GATEWAY)).or(own);
     if let Some(call) = call.filter(|_| front.options.gateway) {
         let is_protected = NOT_FOR_FOREIGN_PAGES.iter().any(|service| call.starts_with(service));
-        if is_protected && dashboard::is_from_foreign_page(front, &request) {
-            let why = "a web page of another site may make this call only if --cors names it\n";
-            return text(StatusCode::FORBIDDEN, why);
+        if is_protected && origin::is_foreign(front, &request) {
+            return origin::refusal();
         }
         let call = call.to_owned();
         let (router, calls) = (connection.router.clone(), connection.calls.clone());
@@ -158,16 +148,6 @@ impl From<health::Answer> for Response<ResponseBody> {
         let status = if answer.is_well { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
         text(status, answer.text)
     }
-}
-
-/// The value of `Access-Control-Allow-Origin`, if the request's origin is allowed.
-fn allowed_origin(front: &Front, request: &Request<RequestBody>) -> Option<HeaderValue> {
-    let allowed = &front.options.cors;
-    if allowed.iter().any(|origin| origin == "*") {
-        return Some(HeaderValue::from_static("*"));
-    }
-    let origin = request.headers().get(ORIGIN)?;
-    allowed.iter().any(|allowed| allowed.as_bytes() == origin.as_bytes()).then(|| origin.clone())
 }
 
 /// Refuses a request without TLS whose `Host` is not a name of this member. A foreign web page may have pointed its own name

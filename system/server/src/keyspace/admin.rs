@@ -6,6 +6,7 @@ use super::permissions::permissions;
 use super::placement;
 use crate::access::caller::Known;
 use crate::access::leader_watch;
+use crate::audit;
 use crate::errors;
 use crate::errors::unknown_keyspace;
 use crate::service::Service;
@@ -202,6 +203,7 @@ impl Rpcs for KeyspaceService {
         &self,
         request: Request<pb::KeyspaceCreateRequest>,
     ) -> Result<Response<pb::KeyspaceResponse>, Status> {
+        audit::note_keyspace(&request.get_ref().name);
         leader_watch::check(&self.service, request.metadata())?;
         let pb::KeyspaceCreateRequest { name, kind, settings } = request.get_ref().clone();
         let unknown = |what: &str, number: i32| {
@@ -230,6 +232,7 @@ impl Rpcs for KeyspaceService {
         &self,
         request: Request<pb::KeyspaceAlterRequest>,
     ) -> Result<Response<pb::KeyspaceResponse>, Status> {
+        audit::note_keyspace(&request.get_ref().name);
         leader_watch::check(&self.service, request.metadata())?;
         let asked = request.get_ref().clone();
         not_the_default(&asked.name)?;
@@ -269,6 +272,7 @@ impl Rpcs for KeyspaceService {
         &self,
         request: Request<pb::KeyspaceDeleteRequest>,
     ) -> Result<Response<pb::KeyspaceResponse>, Status> {
+        audit::note_keyspace(&request.get_ref().name);
         leader_watch::check(&self.service, request.metadata())?;
         let pb::KeyspaceDeleteRequest { name, force } = request.get_ref().clone();
         not_the_default(&name)?;
@@ -300,6 +304,7 @@ impl Rpcs for KeyspaceService {
         &self,
         request: Request<pb::KeyspaceSyncRequest>,
     ) -> Result<Response<pb::KeyspaceSyncResponse>, Status> {
+        audit::note_keyspace(&request.get_ref().name);
         leader_watch::check(&self.service, request.metadata())?;
         let name = request.get_ref().name.clone();
         let keyspace = self.find(&*self.service.linearizable().await?, &name)?;
@@ -326,13 +331,14 @@ impl Rpcs for KeyspaceService {
         &self,
         request: Request<pb::KeyspaceDescribeRequest>,
     ) -> Result<Response<pb::KeyspaceResponse>, Status> {
+        audit::note_keyspace(&request.get_ref().name);
         leader_watch::check(&self.service, request.metadata())?;
         let (known, view) = (Known::of(&request), self.service.linearizable().await?);
         let name = &request.get_ref().name;
         let found = self.find(&view, name);
         let id = found.as_ref().map_or(0, |keyspace| keyspace.id);
         if !self.service.may_enter(&known, &view, id)? {
-            return Err(unknown_keyspace(name));
+            return Err(super::unseen(&view, name));
         }
         let keyspace = found?;
         // If no member that keeps it answers, this one describes it without its size.

@@ -17,6 +17,7 @@ pub mod rebalance;
 pub mod usage;
 
 use crate::access::caller::Known;
+use crate::audit;
 use crate::data::Leaderless;
 use crate::errors::{eventual_keyspace, unknown_keyspace};
 use crate::service::Service;
@@ -27,6 +28,7 @@ use http::{HeaderValue, Request};
 use quorate_host::{GroupId, View};
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings};
 use quorate_wire::KEYSPACE_METADATA;
+use quorate_wire::etcd::rpcs::Rpc;
 use quota::Quota;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -49,6 +51,17 @@ const OF_THE_CLUSTER: [&str; 13] = [
     "/quorate.v1.Monitor/",
     "/quorate.v1.Placement/",
 ];
+
+fn is_of_the_cluster(path: &str) -> bool {
+    OF_THE_CLUSTER.iter().any(|call| path.starts_with(call))
+}
+
+/// Whether the call with this path reads the keyspace in its metadata.
+pub fn is_read_by(path: &str) -> bool {
+    let of_permissions =
+        [Rpc::AuthRoleGet, Rpc::AuthRoleGrantPermission, Rpc::AuthRoleRevokePermission];
+    !is_of_the_cluster(path) || of_permissions.iter().any(|rpc| rpc.path() == path)
+}
 
 /// The services of one keyspace.
 pub struct OpenKeyspace {
@@ -95,7 +108,7 @@ impl Destination {
     pub fn of<B>(request: &Request<B>) -> Option<Destination> {
         let name = request.headers().get(KEYSPACE_METADATA)?;
         let path = request.uri().path();
-        if name == DEFAULT_KEYSPACE || OF_THE_CLUSTER.iter().any(|call| path.starts_with(call)) {
+        if name == DEFAULT_KEYSPACE || is_of_the_cluster(path) {
             return None;
         }
         Some(Destination {
@@ -150,7 +163,7 @@ impl Keyspaces {
             catalogue = service.linearizable().await?;
         }
         let keyspace = visible(service, &known, &catalogue, whole)?;
-        let mut keyspace = keyspace.ok_or_else(|| unknown_keyspace(whole))?;
+        let mut keyspace = keyspace.ok_or_else(|| unseen(&catalogue, whole))?;
         if keyspace.is_sharded() && has_own_keys {
             return Err(Status::failed_precondition(format!(
                 "quorate: keyspace {whole:?} has shards, and event streams, configuration and Redis need a keyspace without shards"
@@ -293,4 +306,18 @@ pub fn visible<'a>(
     let keyspace = catalogue.keyspaces().find(name).filter(|found| found.shard().1 == 0);
     let is_allowed = service.may_enter(known, catalogue, keyspace.map_or(0, |found| found.id))?;
     Ok(keyspace.filter(|_| is_allowed))
+}
+
+/// Whether a caller may learn the name of a keyspace, or of one of its shards.
+pub fn may_name(service: &Service, known: &Known, catalogue: &View, name: &str) -> bool {
+    let whole = name.split_once('#').map_or(name, |(whole, _)| whole);
+    matches!(visible(service, known, catalogue, whole), Ok(Some(_)))
+}
+
+/// The answer for a keyspace that is not [`visible`]. Only the audit log says whether it exists.
+pub fn unseen(catalogue: &View, name: &str) -> Status {
+    if catalogue.keyspaces().find(name).is_some() {
+        audit::note_refusal();
+    }
+    unknown_keyspace(name)
 }

@@ -2,6 +2,7 @@
 
 use super::placement;
 use crate::access::leader_watch;
+use crate::audit;
 use crate::errors;
 use crate::errors::settled;
 use crate::service::Service;
@@ -52,6 +53,7 @@ impl Rpcs for PlacementService {
         leader_watch::check(&self.0, request.metadata())?;
         let caller = self.0.caller(&request)?;
         let pb::PlacementSetRequest { member: id, zone, weight, draining } = request.into_inner();
+        audit::note_member(id);
         let members = self.0.host.members();
         let member = members.iter().find(|member| member.id.0 == id);
         let member = member.ok_or_else(errors::member_not_found)?;

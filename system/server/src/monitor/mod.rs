@@ -20,8 +20,8 @@ mod report;
 
 use crate::access::caller::Known;
 use crate::access::standing::StreamAuthorization;
-use crate::errors;
 use crate::service::Service;
+use crate::{audit, keyspace};
 use faults::LocalCluster;
 use peers::Question;
 use quorate_store::DEFAULT_KEYSPACE;
@@ -74,6 +74,15 @@ impl MonitorService {
             let is_root = caller.is_root(service, &service.view())?;
             let end = now().as_secs() as u32;
             let mut report = report::collect(service, end, span, step).await;
+            let view = service.view();
+            let is_seen = |alarm: &pb::MonitorAlarm| {
+                alarm.keyspace.is_empty()
+                    || keyspace::may_name(service, caller.known(), &view, &alarm.keyspace)
+            };
+            report.alarms.retain(is_seen);
+            let statuses = report.members.iter_mut().filter_map(|member| member.status.as_mut());
+            statuses.for_each(|status| status.alarms.retain(is_seen));
+            drop(view);
             if let Some(local) = self.local.as_ref().filter(|_| is_root) {
                 report.local = local.describe().await;
             }
@@ -123,11 +132,14 @@ impl Monitor for MonitorService {
         let view = service.view();
         let id = match keyspace.as_str() {
             "" | DEFAULT_KEYSPACE => Some(0),
-            name => view.keyspaces().find(name).map(|keyspace| keyspace.id),
+            name => {
+                audit::note_keyspace(name);
+                view.keyspaces().find(name).map(|keyspace| keyspace.id)
+            }
         };
         let id = match id {
             Some(id) if id == 0 || service.may_enter(&known, &view, id)? => id,
-            Some(_) | None => return Err(errors::unknown_keyspace(&keyspace)),
+            Some(_) | None => return Err(keyspace::unseen(&view, &keyspace)),
         };
         let since = (now().as_secs() as u32 / step + 1).saturating_sub(heat::COLUMNS) * step;
         let question = Question { since, keyspace: Some(id), prefix, step, ..Question::default() };

@@ -2,9 +2,11 @@
 
 use super::plan::Plan;
 use super::rights::{ALL, DEFAULT_USER};
+use super::session::Session;
+use super::steps::Steps;
 use super::transaction::Transaction;
 use super::walk::Walk;
-use crate::audit::{note_span, note_user};
+use crate::audit::{note_keyspace, note_keyspaces, note_span, note_user};
 use bytes::Bytes;
 use quorate_resp::{ClientCommand, Command, table};
 use quorate_store::touch::{Right, Span};
@@ -22,17 +24,27 @@ pub fn is_administrative(arguments: &[Bytes]) -> bool {
     matches!(Command::parse(arguments), Ok(Command::Client(List(_) | Kill { .. } | KillAddress(_))))
 }
 
-/// Notes the keys of a command, or the user that logs in. `EXEC` has the keys of all queued commands.
-pub fn note(arguments: &[Bytes], transaction: &Transaction) {
+/// Notes the keyspaces and the keys of a command, or the user that logs in. `EXEC` has the keys of all queued commands.
+pub fn note(arguments: &[Bytes], session: &Session, transaction: &Transaction) {
+    let (own, databases) = (session.keyspace_name(), session.databases());
+    own.into_iter().for_each(note_keyspace);
     let Ok(command) = Command::parse(arguments) else { return };
     match Plan::of(command) {
-        Break(Plan::Walk(Walk::Flush { .. })) => note_span(ALL, Right::Write),
+        Break(Plan::Walk(Walk::Flush { all })) => {
+            if all {
+                note_keyspaces(databases.numbers().filter_map(|number| databases.name(number)));
+            }
+            note_span(ALL, Right::Write);
+        }
         Break(Plan::Walk(_)) => note_span(ALL, Right::Read),
         Break(plan) => {
+            if let Plan::Steps(Steps::Copy { database: Some(target), .. }) = &plan {
+                note_keyspaces(own.into_iter().chain(databases.name(*target)));
+            }
             plan.all_touches().iter().for_each(|(key, right)| note_span(Span::key(key), *right));
         }
         Continue(Command::Exec) => {
-            transaction.commands().for_each(|arguments| note(arguments, transaction));
+            transaction.commands().for_each(|arguments| note(arguments, session, transaction));
         }
         Continue(Command::Auth { user, .. }) => note_user(user.as_deref().unwrap_or(DEFAULT_USER)),
         Continue(Command::Hello { auth: Some((user, _)), .. }) => note_user(&user),

@@ -1,13 +1,17 @@
-//! The connections of Redis clients to this member, as `CLIENT LIST` shows them.
+//! The connections of Redis clients to this member, and the command `CLIENT`.
 
 use bytes::Bytes;
-use quorate_resp::{ClientFilter, ClientKind, Protocol};
+use quorate_resp::errors::NO_SUCH_CLIENT;
+use quorate_resp::{ClientCommand, ClientFilter, ClientKind, Protocol, Reply};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 use tokio::sync::Notify;
+
+/// The error for a command that needs the role root.
+const NOT_ROOT: &str = "NOPERM this command needs a user with the role root";
 
 /// All connections.
 #[derive(Default)]
@@ -26,7 +30,7 @@ pub struct Client {
     /// Seconds from the beginning to the last requests.
     used: AtomicU64,
     about: Mutex<About>,
-    /// Is notified when another client closes the connection.
+    /// Is notified when another client closes the connection, or when its login ends.
     pub killed: Notify,
 }
 
@@ -81,12 +85,76 @@ impl Clients {
         self.open().values().filter(|client| client.is_selected(filter)).cloned().collect()
     }
 
-    /// Closes connections.
-    pub fn kill(&self, clients: &[Arc<Client>]) {
-        for client in clients {
+    /// Answers `CLIENT` for the connection `own`. Returns true if that connection must end after the reply.
+    pub fn answer(
+        &self,
+        own: &Client,
+        is_root: bool,
+        command: ClientCommand,
+        reply: &mut Reply<'_>,
+    ) -> bool {
+        let copy = |text: Bytes| Bytes::copy_from_slice(&text);
+        let mut ends = false;
+        match command {
+            ClientCommand::Id => reply.integer(own.number),
+            ClientCommand::GetName => {
+                let name = own.about().name.clone();
+                reply.optional(Some(name).filter(|name| !name.is_empty()));
+            }
+            ClientCommand::SetName(name) => {
+                own.about().name = copy(name);
+                reply.ok();
+            }
+            ClientCommand::SetLibraryName(name) => {
+                own.about().library = copy(name);
+                reply.ok();
+            }
+            ClientCommand::SetLibraryVersion(version) => {
+                own.about().library_version = copy(version);
+                reply.ok();
+            }
+            ClientCommand::NoEvict(_) | ClientCommand::NoTouch(_) => reply.ok(),
+            ClientCommand::Info => reply.verbatim(&own.line()),
+            ClientCommand::List(_) | ClientCommand::Kill { .. } | ClientCommand::KillAddress(_)
+                if !is_root =>
+            {
+                reply.error(NOT_ROOT);
+            }
+            ClientCommand::List(filter) => {
+                let found = self.select(&filter);
+                reply.verbatim(&found.iter().map(|client| client.line()).collect::<String>());
+            }
+            ClientCommand::Kill { filter, skip_me } => {
+                let count;
+                (count, ends) = self.kill(own, &filter, skip_me);
+                reply.integer(count as i64);
+            }
+            ClientCommand::KillAddress(address) => {
+                let filter = ClientFilter { address: Some(address), ..ClientFilter::default() };
+                let count;
+                (count, ends) = self.kill(own, &filter, false);
+                match count {
+                    0 => reply.error(NO_SUCH_CLIENT),
+                    _one => reply.ok(),
+                }
+            }
+            // The connection does this before it asks for an answer.
+            ClientCommand::Reply(_) => reply.ok(),
+        }
+        ends
+    }
+
+    /// Closes the connections that a filter selects, but for `own`. Returns their number, and whether `own` is among them.
+    fn kill(&self, own: &Client, filter: &ClientFilter, skip_me: bool) -> (usize, bool) {
+        let mut found = self.select(filter);
+        let selected = found.len();
+        found.retain(|client| client.number != own.number);
+        for client in &found {
             self.remove(client.number);
             client.killed.notify_one();
         }
+        let has_own = !skip_me && found.len() < selected;
+        (found.len() + usize::from(has_own), has_own)
     }
 }
 

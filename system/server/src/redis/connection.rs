@@ -26,7 +26,6 @@ use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
 use quorate_host::eventual::{KeyState, OnlyIf, Operation, Reading, Value, Waiting, time_of_day};
 use quorate_resp::{ClientCommand, Command, Parser, Reply, ReplyMode};
-use quorate_store::DEFAULT_KEYSPACE;
 use quorate_store::touch::Right;
 use std::collections::{HashSet, VecDeque};
 use std::ops::ControlFlow;
@@ -193,12 +192,7 @@ impl Connection {
         };
         let (redis, length) = (self.redis.clone(), self.output.len());
         let work = async {
-            if let Some(name) =
-                self.session.keyspace_name().filter(|name| *name != DEFAULT_KEYSPACE)
-            {
-                audit::note_keyspace(name);
-            }
-            super::audit::note(arguments, &self.transaction);
+            super::audit::note(arguments, &self.session, &self.transaction);
             match intent {
                 Ok(()) => audit::without_notes(self.carry_out(arguments)).await,
                 Err(why) => {

@@ -1,5 +1,6 @@
 //! Users, passwords and permissions of Redis clients: those of Quorate.
 
+use crate::access::login::Login;
 use crate::errors;
 use crate::etcd::auth::AuthService;
 use crate::service::Service;
@@ -19,7 +20,11 @@ pub const ALL: Span<'_> = Span { key: &[0], end: &[0] };
 ///
 /// # Errors
 /// A reply that says why the client is not logged in.
-pub async fn log_in(service: &Arc<Service>, user: &Bytes, password: &Bytes) -> Result<(), String> {
+pub async fn log_in(
+    service: &Arc<Service>,
+    user: &Bytes,
+    password: &Bytes,
+) -> Result<Login, String> {
     if !service.host.catalogue().auth().enabled() {
         return Err(NO_PASSWORD_SET.to_owned());
     }
@@ -28,7 +33,7 @@ pub async fn log_in(service: &Arc<Service>, user: &Bytes, password: &Bytes) -> R
         return Err(WRONG_PASSWORD.to_owned());
     };
     let checked = AuthService(service.clone()).check_password(name, password).await;
-    checked.map(|_| ()).map_err(|status| {
+    checked.map(|(login, _)| login).map_err(|status| {
         let wrong = [errors::authentication_failed(), errors::no_password_user()];
         match wrong.iter().any(|wrong| wrong.message() == status.message()) {
             true => WRONG_PASSWORD.to_owned(),
@@ -55,6 +60,11 @@ impl Rights {
     /// Whether the user has a right on a key of a keyspace.
     pub fn has(&self, keyspace: u64, key: &Bytes, right: Right) -> bool {
         self.users.check_range_in(&self.caller, keyspace, Span::key(key), right).is_ok()
+    }
+
+    /// Whether the user has a permission in a keyspace. Only root may learn that a keyspace does not exist.
+    pub fn may_enter(&self, keyspace: Option<u64>) -> bool {
+        keyspace.map_or(self.is_root(), |id| self.users.check_keyspace(&self.caller, id).is_ok())
     }
 
     /// Whether the user may write all keys of a keyspace.

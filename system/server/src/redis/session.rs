@@ -2,11 +2,12 @@
 
 use super::Redis;
 use super::clients::Client;
-use super::databases::{Database, Open};
+use super::databases::{Database, Databases, Open};
 use super::plan::Plan;
 use super::rights::{self, Rights};
 use super::strong::Strong;
 use super::{server, token, walk};
+use crate::access::login::Login;
 use crate::monitor::measure;
 use crate::router::Router;
 use crate::service::Service;
@@ -15,23 +16,20 @@ use quorate_causal::Access;
 use quorate_host::SharedSession;
 use quorate_host::eventual::time_of_day;
 use quorate_resp::errors::{
-    DISCARD_WITHOUT_MULTI, EXEC_WITHOUT_MULTI, HELLO_WITHOUT_AUTH, NO_SUCH_CLIENT,
-    NOT_AUTHENTICATED,
+    DISCARD_WITHOUT_MULTI, EXEC_WITHOUT_MULTI, HELLO_WITHOUT_AUTH, NOT_AUTHENTICATED,
 };
-use quorate_resp::{ClientCommand, ClientFilter, Command, Protocol, Reply};
+use quorate_resp::{Command, Protocol, Reply};
 use quorate_store::touch::Right;
-use quorate_store::{Auth, Keyspaces, MAX_KEY_BYTES};
+use quorate_store::{Auth, DEFAULT_KEYSPACE, Keyspaces, MAX_KEY_BYTES};
 use quorate_wire::native::v1::{
     RedisCommand, RedisExecuteRequest, RedisExecuteResponse, RedisWatch,
 };
 use std::sync::Arc;
+use tokio::task::JoinSet;
 
 /// The error for a key on which the user has no right.
 pub const NO_RIGHT: &str =
     "NOPERM this user has no permissions to access one of the keys used as arguments";
-
-/// The error for a command that needs the role root.
-const NOT_ROOT: &str = "NOPERM this command needs a user with the role root";
 
 /// The state of a connection.
 pub struct Session {
@@ -47,7 +45,9 @@ pub struct Session {
     /// The catalogue in which it was found.
     keyspaces: Arc<Keyspaces>,
     users: Arc<Auth>,
-    user: Option<Bytes>,
+    login: Option<Login>,
+    /// The task that closes the connection when the login ends.
+    closer: JoinSet<()>,
     /// The rights of the user. `None` while access control is off.
     rights: Option<Rights>,
     /// Why this member cannot judge the rights.
@@ -72,7 +72,8 @@ impl Session {
             uncounted: 0,
             keyspaces: catalogue.keyspaces().clone(),
             users: catalogue.auth().clone(),
-            user: None,
+            login: None,
+            closer: JoinSet::new(),
             rights: None,
             unsure: None,
             is_closing: false,
@@ -86,7 +87,7 @@ impl Session {
 
     /// The user, while access control is on.
     pub fn user(&self) -> Option<&Bytes> {
-        self.user.as_ref().filter(|_| self.rights.is_some())
+        self.login.as_ref().filter(|_| self.rights.is_some()).map(Login::user)
     }
 
     /// Whether the client may manage the member.
@@ -97,6 +98,11 @@ impl Session {
     /// The name of the keyspace of the database.
     pub fn keyspace_name(&self) -> Option<&str> {
         self.redis.databases.name(self.database)
+    }
+
+    /// The keyspaces by database number.
+    pub fn databases(&self) -> &Databases {
+        &self.redis.databases
     }
 
     /// The version of the protocol.
@@ -120,18 +126,50 @@ impl Session {
         self.unsure =
             service.confirm_users().await.err().map(|why| format!("TRYAGAIN {}", why.message()));
         let catalogue = service.host.catalogue();
-        if !Arc::ptr_eq(&self.keyspaces, catalogue.keyspaces()) {
-            (self.open, self.keyspaces) = (None, catalogue.keyspaces().clone());
-        }
-        if !Arc::ptr_eq(&self.users, catalogue.auth()) {
-            self.users = catalogue.auth().clone();
+        if !Arc::ptr_eq(&self.keyspaces, catalogue.keyspaces())
+            || !Arc::ptr_eq(&self.users, catalogue.auth())
+        {
             self.judge();
         }
     }
 
+    /// Finds the rights of the login by the newest keyspaces, users and roles.
     fn judge(&mut self) {
-        let user = self.user.clone().filter(|_| self.users.enabled());
-        self.rights = user.map(|user| Rights::new(self.users.clone(), user));
+        let catalogue = self.redis.service.host.catalogue();
+        if !Arc::ptr_eq(&self.keyspaces, catalogue.keyspaces()) {
+            (self.open, self.keyspaces) = (None, catalogue.keyspaces().clone());
+        }
+        self.users = catalogue.auth().clone();
+        if self.login.take_if(|login| login.check(&self.users).is_err()).is_some() {
+            self.close();
+        }
+        let login = self.login.as_ref().filter(|_| self.users.enabled());
+        self.rights = login.map(|login| Rights::new(self.users.clone(), login.user().clone()));
+        if self.is_hidden(self.database) {
+            self.open = None;
+        }
+    }
+
+    /// Replaces the login. The connection ends with the new one, also while it is idle or waits.
+    fn set_login(&mut self, login: Option<Login>) {
+        self.closer = JoinSet::new();
+        if let Some(login) = login.clone() {
+            let (host, client) = (self.redis.service.host.clone(), self.client.clone());
+            self.closer.spawn(async move {
+                login.ended(&host).await;
+                client.killed.notify_one();
+            });
+        }
+        self.client.about().user = login.as_ref().map(|login| login.user().clone());
+        self.login = login;
+        self.judge();
+    }
+
+    /// True if the user has no permission in the keyspace of a database. Such a user learns nothing of it, and uses up none of its limits.
+    fn is_hidden(&self, number: u32) -> bool {
+        let name = self.redis.databases.name(number).filter(|name| *name != DEFAULT_KEYSPACE);
+        let id = |name| self.keyspaces.find(name).map(|keyspace| keyspace.id);
+        self.rights.as_ref().zip(name).is_some_and(|(rights, name)| !rights.may_enter(id(name)))
     }
 
     /// True if the client may send commands.
@@ -175,6 +213,9 @@ impl Session {
     /// # Errors
     /// A reply that says why there is none here.
     pub fn open_database(&self, number: u32) -> Result<Database, String> {
+        if self.is_hidden(number) {
+            return Err(NO_RIGHT.to_owned());
+        }
         self.redis.databases.open(&self.router, &self.keyspaces, number, &self.seen)
     }
 
@@ -211,8 +252,9 @@ impl Session {
         let (resp3, database) = (self.protocol == Protocol::Resp3, self.database);
         let request =
             RedisExecuteRequest { commands, watches, resp3, database, ..Default::default() };
+        let login = self.login.as_ref().filter(|_| self.rights.is_some());
         // The future is large, and would slow down the commands of eventual keyspaces.
-        let response = Box::pin(strong.execute(self.user(), request)).await?;
+        let response = Box::pin(strong.execute(login, request)).await?;
         for access in [Access::Read, Access::Write] {
             self.seen.observe_revision(access, strong.id(), response.revision);
         }
@@ -316,12 +358,13 @@ impl Session {
             Command::Ping(None) => reply.simple("PONG"),
             Command::Ping(Some(text)) | Command::Echo(text) => reply.bulk(text),
             Command::Select(number) => match self.open_database(number) {
-                Ok(open) => {
-                    (self.database, self.open) = (number, Some(open));
+                Err(why) if !self.is_hidden(number) => reply.error(why),
+                // Clients choose their database when they connect, also those that need no key.
+                open => {
+                    (self.database, self.open) = (number, open.ok());
                     self.client.about().database = number;
                     reply.ok();
                 }
-                Err(why) => reply.error(why),
             },
             Command::Quit => {
                 self.is_closing = true;
@@ -330,12 +373,15 @@ impl Session {
             Command::FromBrowser => self.is_closing = true,
             Command::Reset => {
                 (self.protocol, self.database, self.open) = (Protocol::Resp2, 0, None);
-                (self.user, self.seen) = (None, token::new_session(self.service()));
-                self.judge();
+                self.seen = token::new_session(self.service());
+                self.set_login(None);
                 *self.client.about() = super::clients::About::default();
                 Reply::new(output, self.protocol).simple("RESET");
             }
-            Command::Client(command) => self.client(command, &mut reply),
+            Command::Client(command) => {
+                let (clients, is_root) = (&self.redis.clients, self.is_root());
+                self.is_closing |= clients.answer(&self.client, is_root, command, &mut reply);
+            }
             Command::Info(sections) => {
                 let keys = self.count_keys(&sections).await;
                 reply.verbatim(&server::info(&self.redis, &sections, &keys));
@@ -401,13 +447,8 @@ impl Session {
     }
 
     async fn log_in(&mut self, user: Bytes, password: &Bytes) -> Result<(), String> {
-        rights::log_in(&self.redis.service, &user, password).await?;
-        // The arguments of a request keep all of its bytes in memory.
-        let user = Bytes::copy_from_slice(&user);
-        self.client.about().user = Some(user.clone());
-        self.user = Some(user);
-        self.users = self.redis.service.host.catalogue().auth().clone();
-        self.judge();
+        let login = rights::log_in(&self.redis.service, &user, password).await?;
+        self.set_login(Some(login));
         Ok(())
     }
 
@@ -436,63 +477,5 @@ impl Session {
     async fn count_strong_keys(&self, strong: &Strong) -> Option<i64> {
         let reply = self.execute_one(strong, vec!["DBSIZE".into()]).await.ok()?.replies.pop()?;
         str::from_utf8(&reply).ok()?.strip_prefix(':')?.trim_end().parse().ok()
-    }
-
-    fn client(&mut self, command: ClientCommand, reply: &mut Reply<'_>) {
-        let copy = |text: Bytes| Bytes::copy_from_slice(&text);
-        let is_root = self.is_root();
-        match command {
-            ClientCommand::Id => reply.integer(self.client.number),
-            ClientCommand::GetName => {
-                let name = self.client.about().name.clone();
-                reply.optional(Some(name).filter(|name| !name.is_empty()));
-            }
-            ClientCommand::SetName(name) => {
-                self.client.about().name = copy(name);
-                reply.ok();
-            }
-            ClientCommand::SetLibraryName(name) => {
-                self.client.about().library = copy(name);
-                reply.ok();
-            }
-            ClientCommand::SetLibraryVersion(version) => {
-                self.client.about().library_version = copy(version);
-                reply.ok();
-            }
-            ClientCommand::NoEvict(_) | ClientCommand::NoTouch(_) => reply.ok(),
-            ClientCommand::Info => reply.verbatim(&self.client.line()),
-            ClientCommand::List(_) | ClientCommand::Kill { .. } | ClientCommand::KillAddress(_)
-                if !is_root =>
-            {
-                reply.error(NOT_ROOT);
-            }
-            ClientCommand::List(filter) => {
-                let found = self.redis.clients.select(&filter);
-                reply.verbatim(&found.iter().map(|client| client.line()).collect::<String>());
-            }
-            ClientCommand::Kill { filter, skip_me } => {
-                reply.integer(self.kill(&filter, skip_me) as i64);
-            }
-            ClientCommand::KillAddress(address) => {
-                let filter = ClientFilter { address: Some(address), ..ClientFilter::default() };
-                match self.kill(&filter, false) {
-                    0 => reply.error(NO_SUCH_CLIENT),
-                    _one => reply.ok(),
-                }
-            }
-            // The connection does this before it asks for an answer.
-            ClientCommand::Reply(_) => reply.ok(),
-        }
-    }
-
-    /// Closes the connections that a filter selects, and returns their number. This one ends after its reply.
-    fn kill(&mut self, filter: &ClientFilter, skip_me: bool) -> usize {
-        let mut found = self.redis.clients.select(filter);
-        found.retain(|client| !skip_me || client.number != self.client.number);
-        let count = found.len();
-        self.is_closing |= found.iter().any(|client| client.number == self.client.number);
-        found.retain(|client| client.number != self.client.number);
-        self.redis.clients.kill(&found);
-        count
     }
 }

@@ -3,6 +3,7 @@
 //! `sign-method` decides the algorithm, never the token: a token that names another one is refused before its signature is
 //! checked. `ring` does the cryptography.
 
+use super::Signed;
 use super::der::{self, Pem};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -201,12 +202,13 @@ impl JwtKeys {
     }
 
     /// Signs a token for a user at an auth revision.
-    pub(crate) fn sign(&self, user: &str, revision: u64) -> Result<String, JwtError> {
+    pub(crate) fn sign(&self, user: &str, signed: &Signed) -> Result<String, JwtError> {
         let signer = self.signer.as_ref().ok_or(JwtError::VerifyOnly)?;
         let now = quorate_host::time_of_day();
         let head = serde_json::json!({ "alg": self.method, "typ": "JWT" }).to_string();
         let claims = serde_json::json!({
-            "username": user, "revision": revision, "exp": (now + self.ttl).as_secs(),
+            "username": user, "revision": signed.revision, "exp": (now + self.ttl).as_secs(),
+            "login": signed.login,
         });
         let claims = claims.to_string();
         let encode = |part: &[u8]| URL_SAFE_NO_PAD.encode(part);
@@ -228,8 +230,8 @@ impl JwtKeys {
         Ok(format!("{message}.{}", encode(&signed)))
     }
 
-    /// The user of a token and the auth revision at which it was signed, if the token is valid.
-    pub(crate) fn verify(&self, token: &[u8]) -> Option<(Bytes, u64)> {
+    /// The user of a token and what else it says, if the token is valid.
+    pub(crate) fn verify(&self, token: &[u8]) -> Option<(Bytes, Signed)> {
         let token = std::str::from_utf8(token).ok()?;
         let (message, signed) = token.rsplit_once('.')?;
         let (head, claims) = message.split_once('.')?;
@@ -256,7 +258,8 @@ impl JwtKeys {
             return None;
         }
         let user = claims.get("username")?.as_str()?.to_owned();
-        Some((user.into(), claims.get("revision")?.as_u64()?))
+        let login = claims.get("login").and_then(|login| login.as_str()).map(str::to_owned);
+        Some((user.into(), Signed { revision: claims.get("revision")?.as_u64()?, login }))
     }
 }
 
@@ -293,10 +296,15 @@ mod tests {
             ("ES256", pem("PRIVATE KEY", ec.as_ref())),
             ("EdDSA", pem("PRIVATE KEY", ed.as_ref())),
         ];
+        let signed = Signed { revision: 7, login: Some("digest".to_owned()) };
         for (method, key) in &cases {
             let keys = JwtKeys::new(method, Some(key), None, HOUR).unwrap();
-            let token = keys.sign("alice", 7).unwrap();
-            assert_eq!(keys.verify(token.as_bytes()), Some(("alice".into(), 7)), "{method}");
+            let token = keys.sign("alice", &signed).unwrap();
+            assert_eq!(
+                keys.verify(token.as_bytes()),
+                Some(("alice".into(), signed.clone())),
+                "{method}"
+            );
             for at in 0..token.len() {
                 let mut changed = token.clone().into_bytes();
                 changed[at] = if changed[at] == b'A' { b'Q' } else { b'A' };
@@ -306,7 +314,11 @@ mod tests {
                 assert!(same || told.is_none() || told == keys.verify(token.as_bytes()), "{at}");
             }
             let dead = JwtKeys::new(method, Some(key), None, Duration::ZERO).unwrap();
-            assert_eq!(keys.verify(dead.sign("alice", 7).unwrap().as_bytes()), None, "expired");
+            assert_eq!(
+                keys.verify(dead.sign("alice", &signed).unwrap().as_bytes()),
+                None,
+                "expired"
+            );
             for (other, key) in &cases {
                 let others = JwtKeys::new(other, Some(key), None, HOUR).unwrap();
                 assert_eq!(others.verify(token.as_bytes()).is_some(), method == other);

@@ -2,7 +2,7 @@
 //!
 //! - *Simple* tokens are random words in a table on every member, see [`quorate_host::Tokens`]. They expire when they
 //!   are not used.
-//! - *JSON Web Tokens* ([`jwt`]) are signed and contain the user, the auth revision and the time at which they expire.
+//! - *JSON Web Tokens* ([`jwt`]) are signed and contain the user, its login, the auth revision and the time at which they expire.
 //!   No member stores them. Every change of users or roles makes them invalid.
 
 mod der;
@@ -10,9 +10,11 @@ mod jwt;
 
 pub use jwt::{JwtError, JwtKeys};
 
+use crate::access::login::Login;
 use crate::errors;
 use bytes::Bytes;
 use quorate_host::Tokens;
+use quorate_store::Auth;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::time::Duration;
 use tonic::Status;
@@ -53,14 +55,31 @@ pub struct TokenOptions {
     pub bcrypt_cost: u32,
 }
 
+/// What a signed token says besides its user.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Signed {
+    /// The auth revision at which it was signed.
+    pub revision: u64,
+    /// The digest of the user's login. Tokens that others have signed lack it.
+    pub login: Option<String>,
+}
+
+impl Signed {
+    /// Whether the token was signed for this login, which is the one that its user has now.
+    pub fn is_of(&self, login: Option<&Login>, users: &Auth) -> bool {
+        self.revision == users.revision()
+            || login.is_some_and(|login| self.login == Some(login.digest()))
+    }
+}
+
 impl TokenOptions {
-    /// The user of a token, and the auth revision at which it was signed if the token has one.
-    pub(crate) fn read(&self, token: &[u8], simple: &Tokens) -> Option<(Bytes, Option<u64>)> {
+    /// The user of a token, and what else the token says if it is signed.
+    pub(crate) fn read(&self, token: &[u8], simple: &Tokens) -> Option<(Bytes, Option<Signed>)> {
         match &self.kind {
             TokenKind::Simple => Some((simple.user_of(token, self.ttl)?, None)),
             TokenKind::Jwt(keys) => {
-                let (user, revision) = keys.verify(token)?;
-                Some((user, Some(revision)))
+                let (user, signed) = keys.verify(token)?;
+                Some((user, Some(signed)))
             }
         }
     }
@@ -85,10 +104,12 @@ impl TokenOptions {
     }
 
     /// Signs a JSON Web Token.
-    pub(crate) fn sign(&self, user: &str, revision: u64) -> Result<String, Status> {
+    pub(crate) fn sign(&self, login: &Login, revision: u64) -> Result<String, Status> {
+        let user = String::from_utf8_lossy(login.user());
+        let signed = Signed { revision, login: Some(login.digest()) };
         match &self.kind {
             TokenKind::Simple => Err(Status::internal("simple tokens are not signed")),
-            TokenKind::Jwt(keys) => keys.sign(user, revision).map_err(|error| match error {
+            TokenKind::Jwt(keys) => keys.sign(&user, &signed).map_err(|error| match error {
                 JwtError::VerifyOnly => {
                     Status::unknown("auth: token signing attempted with verify-only key")
                 }

@@ -162,7 +162,7 @@ impl Watchers {
             audit.watcher_in(keyspace, known.user().cloned(), span, allowed.is_ok(), revision);
         }
         allowed.map_err(|refused| Refusal::NotAllowed(refused.into()))?;
-        self.standing.renew(known, &users);
+        self.standing.renew(known);
         let asked = request.watch_id;
         let id = if asked == 0 { self.free_id() } else { asked };
         // What a request may weigh on the wire, as in etcd.

@@ -6,11 +6,12 @@
 //! left out. It then makes the call through the router that gRPC clients use, so that every service makes the same checks
 //! for both.
 //!
-//! The caller's token is in `Authorization`. Headers named `Grpc-Metadata-…` become metadata. The client's certificate
-//! names no user here.
+//! The caller's token is in `Authorization`. Headers and parameters become [`metadata`]. The client's certificate names no user
+//! here.
 
 mod error;
 mod input;
+mod metadata;
 mod output;
 mod paths;
 pub mod transcode;
@@ -19,9 +20,10 @@ use crate::front::body::RequestBody;
 use crate::front::call_bodies::ResponseBody;
 use crate::large::NeedsWhole;
 use crate::service::Service;
+use crate::transact::not_applied;
 use bytes::Bytes;
 use error::refusal;
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
+use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use http::{Method, Request, Response, Version};
 use http_body_util::{BodyExt, Full, Limited};
 use input::Documents;
@@ -30,20 +32,6 @@ use quorate_wire::etcd::rpcs::Rpc;
 use std::collections::HashMap;
 use tonic::Status;
 use transcode::{calls, framed};
-
-/// Headers with this prefix become metadata.
-const METADATA_PREFIX: &str = "grpc-metadata-";
-
-/// Headers that become metadata under their own names: the deadline, the trace that the call belongs to, its keyspace and its session.
-const PASSED: [&str; 7] = [
-    "grpc-timeout",
-    "traceparent",
-    "tracestate",
-    quorate_wire::KEYSPACE_METADATA,
-    quorate_wire::SESSION_METADATA,
-    quorate_wire::GUARANTEES_METADATA,
-    quorate_wire::SESSION_WAIT_METADATA,
-];
 
 /// The body of a call that the gateway makes.
 pub type CallBody = http_body_util::combinators::UnsyncBoxBody<Bytes, Status>;
@@ -90,6 +78,11 @@ impl Gateway {
             return refusal(&Status::unimplemented("Method Not Allowed"));
         }
         let (head, body) = request.into_parts();
+        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+        let metadata = match metadata::of_request(&path, &head) {
+            Ok(metadata) => metadata,
+            Err(status) => return refusal(&not_applied(status)),
+        };
         let input = method.input();
         let body = if method.is_client_streaming() {
             let documents =
@@ -101,8 +94,8 @@ impl Gateway {
                 Err(status) => return refusal(&status),
             }
         };
-        let answer = call(made(method, &head.headers, body)).await;
-        let token = answer.headers().get(quorate_wire::SESSION_METADATA).cloned();
+        let answer = call(made(&path, metadata, body)).await;
+        let metadata = metadata::of_response(answer.headers());
         let mut response = if method.is_server_streaming() {
             let accepted = head.headers.get(http::header::ACCEPT);
             let as_events = accepted.is_some_and(|kind| kind == output::EVENT_STREAM);
@@ -110,9 +103,7 @@ impl Gateway {
         } else {
             output::one(service, method.output(), answer).await
         };
-        if let Some(token) = token {
-            response.headers_mut().insert(quorate_wire::SESSION_METADATA, token);
-        }
+        response.headers_mut().extend(metadata);
         response
     }
 
@@ -132,24 +123,16 @@ impl Gateway {
 }
 
 /// Builds the gRPC request for the router.
-fn made(method: &MethodDescriptor, from: &HeaderMap, body: CallBody) -> Request<CallBody> {
+fn made(path: &str, metadata: HeaderMap, body: CallBody) -> Request<CallBody> {
     let mut request = Request::new(body);
     *request.method_mut() = Method::POST;
     *request.version_mut() = Version::HTTP_2;
-    let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
+    *request.headers_mut() = metadata;
     *request.uri_mut() = path.parse().expect("names of services and methods are plain");
     request.extensions_mut().insert(NeedsWhole);
     let headers = request.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     headers.insert("te", HeaderValue::from_static("trailers"));
-    for (name, value) in from {
-        let own = name.as_str().strip_prefix(METADATA_PREFIX);
-        if let Some(Ok(own)) = own.map(HeaderName::try_from) {
-            headers.append(own, value.clone());
-        } else if name == AUTHORIZATION || PASSED.contains(&name.as_str()) {
-            headers.append(name, value.clone());
-        }
-    }
     request
 }
 

@@ -25,6 +25,7 @@ use super::plan::Plan;
 use super::rights::Rights;
 use super::steps::Steps;
 use crate::access::caller::Known;
+use crate::access::login::Login;
 use crate::service::Service;
 use crate::transact::not_applied;
 use crate::{audit, errors};
@@ -85,7 +86,7 @@ impl redis_server::Redis for RedisService {
         let (service, known) = (&self.0, Known::of(&request));
         // This refuses a signed token that is older than the users and roles.
         service.may_enter(&known, &service.view(), service.host.group().0).map_err(not_applied)?;
-        let job = Job::new(service, known.user(), request.get_ref())?;
+        let job = Job::new(service, known.login(), request.get_ref())?;
         job.touches.iter().for_each(|(key, right)| audit::note_span(Span::key(key), *right));
         audit::without_notes(job.run()).await.map(Response::new)
     }
@@ -94,7 +95,7 @@ impl redis_server::Redis for RedisService {
 /// A transaction at a replica.
 struct Job<'a> {
     service: &'a Service,
-    user: Option<&'a Bytes>,
+    user: Option<&'a Login>,
     request: &'a RedisExecuteRequest,
     /// The rights that the commands and the watches need.
     touches: BTreeSet<(Bytes, Right)>,
@@ -104,7 +105,7 @@ struct Job<'a> {
 impl<'a> Job<'a> {
     fn new(
         service: &'a Service,
-        user: Option<&'a Bytes>,
+        user: Option<&'a Login>,
         request: &'a RedisExecuteRequest,
     ) -> Result<Job<'a>, Status> {
         let watched = request.watches.iter().map(|watch| (watch.key.clone(), Right::Read));
@@ -190,7 +191,9 @@ impl<'a> Job<'a> {
         if !users.enabled() {
             return Ok(None);
         }
-        let rights = Rights::new(users, self.user.ok_or_else(errors::user_empty)?.clone());
+        let login = self.user.ok_or_else(errors::user_empty)?;
+        login.check(&users)?;
+        let rights = Rights::new(users, login.user().clone());
         let keyspace = self.service.host.group().0;
         match self.touches.iter().all(|(key, right)| rights.has(keyspace, key, *right)) {
             true => Ok(Some(rights)),

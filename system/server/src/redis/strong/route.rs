@@ -3,13 +3,13 @@
 use super::draft::is_unknown;
 use super::{Job, PATIENCE, not_applied};
 use crate::access::caller::Known;
+use crate::access::login::Login;
 use crate::errors;
 use crate::etcd::auth::AuthService;
 use crate::member::corruption;
 use crate::redis::session::NO_RIGHT;
 use crate::router::Router;
 use crate::service::Service;
-use bytes::Bytes;
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, PARTITION_LEVEL};
 use quorate_wire::KEYSPACE_METADATA;
 use quorate_wire::etcd::rpcs::Rpc;
@@ -25,7 +25,7 @@ pub struct Strong {
     /// `None` for the default keyspace.
     keyspace: Option<Keyspace>,
     /// A user, and the token with which this member passes the user's transactions on. The client never sees the token.
-    token: Mutex<Option<(Bytes, String)>>,
+    token: Mutex<Option<(Login, String)>>,
 }
 
 impl Strong {
@@ -52,7 +52,7 @@ impl Strong {
     /// The reply. Only after `TIMEOUT` may the transaction have been applied.
     pub async fn execute(
         &self,
-        user: Option<&Bytes>,
+        user: Option<&Login>,
         mut request: RedisExecuteRequest,
     ) -> Result<RedisExecuteResponse, String> {
         request.may_redirect = true;
@@ -70,7 +70,7 @@ impl Strong {
 
     async fn at_replica(
         &self,
-        user: Option<&Bytes>,
+        user: Option<&Login>,
         request: &RedisExecuteRequest,
     ) -> Result<RedisExecuteResponse, Status> {
         let service = &self.router.services.service;
@@ -87,7 +87,7 @@ impl Strong {
     async fn forward(
         &self,
         members: &[u64],
-        user: Option<&Bytes>,
+        user: Option<&Login>,
         request: &RedisExecuteRequest,
     ) -> Result<RedisExecuteResponse, Status> {
         let (service, others) = (&self.router.services.service, &self.router.keyspaces.members);
@@ -140,7 +140,7 @@ impl Strong {
 /// Runs a transaction at this member's replica.
 async fn run(
     service: &Service,
-    user: Option<&Bytes>,
+    user: Option<&Login>,
     request: &RedisExecuteRequest,
 ) -> Result<RedisExecuteResponse, Status> {
     if let Some(refusal) = corruption::refusal(service, Rpc::RedisExecute.path()) {
@@ -154,10 +154,10 @@ async fn run(
 }
 
 /// Issues a token for a user whose password the connection has shown.
-async fn issue(service: &Arc<Service>, user: &Bytes) -> Result<String, Status> {
-    let revision = service.linearizable().await?.auth().revision();
-    let (auth, name) = (AuthService(service.clone()), String::from_utf8_lossy(user));
-    let issued = auth.issue_token(&name, revision).await?;
+async fn issue(service: &Arc<Service>, user: &Login) -> Result<String, Status> {
+    let users = service.linearizable().await?.auth().clone();
+    user.check(&users)?;
+    let issued = AuthService(service.clone()).issue_token(user, users.revision()).await?;
     let issued = issued.ok_or_else(|| Status::unavailable("users or roles have just changed"))?;
     Ok(issued.token)
 }
