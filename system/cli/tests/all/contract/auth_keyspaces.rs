@@ -1,14 +1,11 @@
 //! Every call of the API with the metadata of another keyspace, made by users with and without rights in it.
 
 use quorate_client::etcd::rpcs::Rpc;
-use quorate_client::etcd::v3electionpb::CampaignRequest;
-use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
 use quorate_client::native::KeyspaceCreateRequest;
 use quorate_client::native::keyspace_client::KeyspaceClient;
 
 use crate::contract::auth::{FLAGS, add_role, add_user, allow, as_user, grant_role, with_root};
-use crate::contract::auth_table::{LEASE, compare, refusal, takes};
-use crate::support::api::*;
+use crate::contract::auth_table::{compare, prepare, refusal, takes};
 use crate::support::*;
 
 /// Calls that concern the whole cluster, whatever keyspace their metadata name.
@@ -66,12 +63,7 @@ async fn every_call_to_another_keyspace_is_refused_alike() {
     let stranger = as_user(&client, "stranger", "pw").await.with_keyspace("shop");
     let (nobody, liar) =
         (client.with_keyspace("shop"), client.with_token("x.1").with_keyspace("shop"));
-    for lease in [LEASE, LEASE + 1] {
-        root.grant_with(600, lease).await.unwrap();
-        root.put(PutRequest { lease, ..put(format!("t/leased/{lease}"), "1") }).await.unwrap();
-    }
-    let elected = CampaignRequest { name: "t/observed".into(), lease: LEASE, value: "v".into() };
-    ElectionClient::new(root.channel()).campaign(elected).await.unwrap();
+    prepare(&root).await;
     let callers = [
         ("nobody", &nobody),
         ("liar", &liar),

@@ -23,7 +23,7 @@ use crate::support::*;
 
 /// What a call takes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Takes {
+pub enum Takes {
     Nothing,
     /// Anybody who does not lie.
     Honesty,
@@ -32,7 +32,7 @@ pub(super) enum Takes {
     Rights,
 }
 
-pub(super) fn takes(rpc: Rpc) -> Takes {
+pub fn takes(rpc: Rpc) -> Takes {
     match rpc {
         Rpc::AuthAuthenticate => Takes::Nothing,
         Rpc::AuthAuthStatus | Rpc::GossipAvoid => Takes::Honesty,
@@ -90,7 +90,7 @@ pub(super) fn takes(rpc: Rpc) -> Takes {
 }
 
 /// What a caller without the right is told; `None` when it is served.
-pub(super) fn refusal(takes: Takes, caller: &str) -> Option<(Code, &'static str)> {
+pub fn refusal(takes: Takes, caller: &str) -> Option<(Code, &'static str)> {
     match (caller, takes) {
         (_, Takes::Nothing) | ("root", _) => None,
         ("liar", _) => Some((Code::Unauthenticated, "etcdserver: invalid auth token")),
@@ -137,7 +137,8 @@ async fn watch(client: &Client) -> Result<(), Status> {
     }
 }
 
-async fn kv(client: &Client, rpc: Rpc) -> Result<(), Status> {
+/// Makes a call.
+pub async fn call(client: &Client, rpc: Rpc) -> Result<(), Status> {
     match rpc {
         Rpc::KvRange => client.range(get("t/k")).await.map(drop),
         Rpc::KvRangeStream => first(client.kv().range_stream(get("t/k")).await).await,
@@ -309,6 +310,16 @@ async fn lines(client: &Client, rpc: Rpc) -> Result<(), Status> {
 /// A lease of root's with a key on it; the next one has one too.
 pub(super) const LEASE: i64 = 0x7e57;
 
+/// Creates the leases and the election that the calls name.
+pub async fn prepare(root: &Client) {
+    for lease in [LEASE, LEASE + 1] {
+        root.grant_with(600, lease).await.unwrap();
+        root.put(PutRequest { lease, ..put(format!("t/leased/{lease}"), "1") }).await.unwrap();
+    }
+    let elected = CampaignRequest { name: "t/observed".into(), lease: LEASE, value: "v".into() };
+    ElectionClient::new(root.channel()).campaign(elected).await.unwrap();
+}
+
 /// What etcd answers instead.
 fn of_etcd(rpc: Rpc, expected: Option<(Code, &'static str)>) -> Option<(Code, &'static str)> {
     match rpc {
@@ -334,12 +345,7 @@ async fn c65_every_call_is_refused_to_whom_it_must_be() {
     add_user(&root, "user", "pw").await;
     let user = as_user(&client, "user", "pw").await;
     let liar = client.with_token("nobody.1");
-    for lease in [LEASE, LEASE + 1] {
-        root.grant_with(600, lease).await.unwrap();
-        root.put(PutRequest { lease, ..put(format!("t/leased/{lease}"), "1") }).await.unwrap();
-    }
-    let elected = CampaignRequest { name: "t/observed".into(), lease: LEASE, value: "v".into() };
-    ElectionClient::new(root.channel()).campaign(elected).await.unwrap();
+    prepare(&root).await;
     let callers = [("nobody", &client), ("liar", &liar), ("user", &user), ("root", &root)];
     let expected = |rpc, name: &str| {
         let expected = refusal(takes(rpc), name);
@@ -361,7 +367,7 @@ pub(super) async fn compare(
     for (rpc, (name, caller)) in
         all.into_iter().chain(last).flat_map(|rpc| callers.iter().map(move |caller| (rpc, *caller)))
     {
-        let found = timeout(CALL_LIMIT, kv(caller, rpc)).await.expect("an answer in time");
+        let found = timeout(CALL_LIMIT, call(caller, rpc)).await.expect("an answer in time");
         let expected = expected(rpc, name);
         let fits = match (&found, expected) {
             (Err(status), Some((code, text))) => {

@@ -3,7 +3,7 @@
 mod access;
 pub mod client;
 mod commands;
-mod databases;
+pub mod databases;
 mod differ;
 mod limits;
 mod local;

@@ -119,11 +119,11 @@ async fn rights_and_guards_hold_at_members_with_and_without_a_replica() {
         let refused = execute(&inside.with_token(&token), line).await.expect_err("no right");
         assert_eq!(refused.code(), Code::PermissionDenied);
     }
-    // A new password ends the tokens of a user, but no Redis connection.
+    // A new password ends the connections of a user at every member.
     let (name, password) = ("ann".to_owned(), "new".to_owned());
     let change = api::AuthUserChangePasswordRequest { name, password, ..Default::default() };
     root.auth().user_change_password(change).await.expect("changed");
-    assert_eq!(members.map(|mut redis| redis.ask("INCR app/a")), ["2", "3", "4"]);
+    assert!(members.iter_mut().all(Redis::is_closed));
 }
 
 #[tokio::test]

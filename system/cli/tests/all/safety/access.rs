@@ -1,1 +1,0 @@
-//! Identities, rights and audit records, in every face.
