@@ -135,7 +135,7 @@ pub use ids::{ID_WINDOW, IDS_LEVEL, IdsChange};
 pub use import::{ImportError, Importer};
 pub use key_history::KeyHistory;
 pub use keyspace::{
-    Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, Keyspace, KeyspaceChange,
+    Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, GroupKind, Keyspace, KeyspaceChange,
     KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME,
     MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, READ_REPLICA_LEVEL,
     Stage, split_shard_name,

@@ -17,7 +17,7 @@ mod settings;
 mod shards;
 mod table;
 
-pub use kind::KeyspaceKind;
+pub use kind::{GroupKind, KeyspaceKind};
 pub use member_place::{MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange};
 pub use moves::{FormerMember, Stage};
 pub use settings::{Conflicts, EventualError, KeyspaceSettings, KeyspaceSettingsChange};
