@@ -437,3 +437,31 @@ impl<P: ClusterProtocol> Stage for World<P> {
         P::message(message)
     }
 }
+
+// Programs of the first release call these without the trait.
+impl<P: ClusterProtocol> World<P> {
+    /// See [`Stage::next_timeout`].
+    pub fn next_timeout(&self) -> Option<Instant> {
+        Stage::next_timeout(self)
+    }
+
+    /// See [`Stage::fire_due`].
+    pub fn fire_due(&mut self) {
+        Stage::fire_due(self);
+    }
+
+    /// See [`Stage::deliver`].
+    pub fn deliver(&mut self, letter: Letter<P::Message>) {
+        Stage::deliver(self, letter);
+    }
+
+    /// See [`Stage::settle_wire`].
+    pub fn settle_wire(&mut self) {
+        Stage::settle_wire(self);
+    }
+
+    /// See [`Stage::advance`].
+    pub fn advance(&mut self, until: Instant, deliver: bool) {
+        Stage::advance(self, until, deliver);
+    }
+}

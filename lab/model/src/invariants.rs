@@ -305,3 +305,7 @@ fn check_log_matching(a: &Member, b: &Member) -> Result<(), Violation> {
         format!("{} and {} agree on {agreed} and differ before it, at {odd:?}", a.id, b.id)
     })
 }
+
+/// The earlier name of [`Violation`].
+#[deprecated = "use `Violation`"]
+pub type Broken = Violation;

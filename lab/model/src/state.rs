@@ -325,3 +325,17 @@ pub(crate) fn body(message: &Message, out: &mut Canon) {
         entries(list, out);
     }
 }
+
+impl ClusterState {
+    /// The earlier name of [`Self::take`].
+    #[deprecated = "use `take`"]
+    pub fn act(&mut self, step: Step) -> Result<u8, Violation> {
+        self.take(step)
+    }
+
+    /// The earlier name of [`Self::describe`].
+    #[deprecated = "use `describe`"]
+    pub fn tell(&self) -> String {
+        self.describe()
+    }
+}

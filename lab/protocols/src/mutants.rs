@@ -51,6 +51,14 @@ mod tests {
     use super::*;
 
     #[test]
+    #[allow(deprecated)]
+    fn the_mutants_of_the_first_release_can_still_be_switched_on() {
+        for mutant in quorate_base::mutant::ALL {
+            assert_eq!(find(mutant.id).map(|found| found.name), Some(mutant.name));
+        }
+    }
+
+    #[test]
     fn numbers_are_unique_and_names_say_them() {
         let all = all();
         assert!(all.windows(2).all(|pair| pair[0].id < pair[1].id), "a number is used twice");

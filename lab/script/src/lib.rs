@@ -17,8 +17,15 @@ pub use recording::{Paragraph, StoryEvent, record};
 pub use store::StoreStory;
 pub use story::Story;
 
+// The names of the first release, for programs that use them. These types are in `quorate-cluster`.
+#[doc(hidden)]
+pub use quorate_cluster::{
+    App, Args, Arrived, Chaos, ClusterProtocol as Player, Desk, Disk, Heard, Letter, Machine,
+    Oracle, Outcome, Platter, Served, World, show,
+};
+
 use goldenscript::{Argument, Command};
-use quorate_cluster::{Args, Fallible};
+use quorate_cluster::Fallible;
 
 /// The arguments of a command.
 fn args(command: &Command) -> Args<'_> {

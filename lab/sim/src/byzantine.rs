@@ -116,6 +116,7 @@ impl<P: Mutable> Protocol for ByzantineNode<P> {
 
 /// What [`Subject`] requires, for a protocol that runs wrapped in [`ByzantineNode`]. It is a trait of its own because the orphan
 /// rule forbids other crates to implement [`Subject`] for [`ByzantineNode`].
+#[allow(deprecated)]
 pub trait ByzantineSubject: Mutable + Sized {
     /// The clients, and what the checks need.
     type Load;
@@ -125,15 +126,37 @@ pub trait ByzantineSubject: Mutable + Sized {
     /// How this node misbehaves.
     fn lie(plan: &Plan, node: NodeId) -> Lie;
     /// Creates the honest instance of a node that starts.
-    fn start(plan: &Plan, context: StartContext<'_, ByzantineNode<Self>>) -> Self;
+    fn start(plan: &Plan, context: StartContext<'_, ByzantineNode<Self>>) -> Self {
+        Self::wake(plan, context)
+    }
     /// Handles an event that the protocol gave to its host.
-    fn handle_event(world: &mut PlainWorld<ByzantineNode<Self>>, node: NodeId, event: Self::Event);
+    fn handle_event(world: &mut PlainWorld<ByzantineNode<Self>>, node: NodeId, event: Self::Event) {
+        Self::heard(world, node, event);
+    }
     /// Runs the next step of a client.
     fn tick(world: &mut PlainWorld<ByzantineNode<Self>>, client: u64);
     /// Checks what must hold after each turn of a node.
-    fn check(world: &PlainWorld<ByzantineNode<Self>>, node: NodeId) -> Result<(), Violation>;
+    fn check(world: &PlainWorld<ByzantineNode<Self>>, node: NodeId) -> Result<(), Violation> {
+        Self::judge(world, node)
+    }
     /// True when the final state is reached. Asked in the recovery phase only.
     fn is_finished(world: &PlainWorld<ByzantineNode<Self>>) -> bool;
+
+    /// The earlier name of [`Self::start`]. One of the two must be implemented.
+    #[deprecated = "implement `start`"]
+    fn wake(_plan: &Plan, _context: StartContext<'_, ByzantineNode<Self>>) -> Self {
+        panic!("{} must implement `start`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::handle_event`]. One of the two must be implemented.
+    #[deprecated = "implement `handle_event`"]
+    fn heard(_world: &mut PlainWorld<ByzantineNode<Self>>, _node: NodeId, _event: Self::Event) {
+        panic!("{} must implement `handle_event`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::check`]. One of the two must be implemented.
+    #[deprecated = "implement `check`"]
+    fn judge(_world: &PlainWorld<ByzantineNode<Self>>, _node: NodeId) -> Result<(), Violation> {
+        panic!("{} must implement `check`", std::any::type_name::<Self>())
+    }
 }
 
 impl<P: ByzantineSubject> Subject for ByzantineNode<P> {
@@ -162,6 +185,18 @@ impl<P: ByzantineSubject> Subject for ByzantineNode<P> {
 
     fn is_finished(world: &PlainWorld<Self>) -> bool {
         P::is_finished(world)
+    }
+
+    fn wake(plan: &Plan, context: StartContext<'_, Self>) -> Self {
+        <Self as Subject>::start(plan, context)
+    }
+
+    fn heard(world: &mut PlainWorld<Self>, node: NodeId, event: P::Event) {
+        P::handle_event(world, node, event);
+    }
+
+    fn judge(world: &PlainWorld<Self>, node: NodeId) -> Result<(), Violation> {
+        P::check(world, node)
     }
 }
 

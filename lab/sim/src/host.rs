@@ -32,6 +32,7 @@ pub enum StartResult<P> {
 }
 
 /// See the module's documentation. The fields of `self` survive a crash, except for what [`Host::crashed`] discards.
+#[allow(deprecated)]
 pub trait Host: Sized {
     /// The protocol that runs on the node.
     type Protocol: Protocol;
@@ -47,16 +48,24 @@ pub trait Host: Sized {
     /// Creates a node that was never started.
     fn new(plan: &Plan, load: &Self::Load, dice: &mut Dice) -> Self;
     /// Starts a node.
-    fn start(world: &mut World<Self>, node: NodeId) -> StartResult<Self::Protocol>;
+    fn start(world: &mut World<Self>, node: NodeId) -> StartResult<Self::Protocol> {
+        Self::wake(world, node)
+    }
     /// A node has started, and its protocol accepts inputs.
-    fn started(_world: &mut World<Self>, _node: NodeId) {}
+    fn started(world: &mut World<Self>, node: NodeId) {
+        Self::woken(world, node);
+    }
     /// A node crashed: the process alone, or with `power` the machine.
-    fn crashed(world: &mut World<Self>, node: NodeId, power: bool);
+    fn crashed(world: &mut World<Self>, node: NodeId, power: bool) {
+        Self::fall(world, node, power);
+    }
 
     /// A turn produced these writes. Called before any message of the turn is sent.
     fn wrote(_world: &mut World<Self>, _node: NodeId, _writes: &[(Ticket, WriteOf<Self>)]) {}
     /// A turn has ended. Called before any message of the turn is sent.
-    fn turn_ended(_world: &mut World<Self>, _node: NodeId) {}
+    fn turn_ended(world: &mut World<Self>, node: NodeId) {
+        Self::turned(world, node);
+    }
     /// A message is about to be sent. False when there is no connection to the receiver.
     fn sending(
         _world: &mut World<Self>,
@@ -73,7 +82,9 @@ pub trait Host: Sized {
     /// Starts to make writes durable; the host reports later that they are.
     fn persist(world: &mut World<Self>, node: NodeId, writes: Vec<(Ticket, WriteOf<Self>)>);
     /// Handles an event that the protocol gave to its host.
-    fn handle_event(world: &mut World<Self>, node: NodeId, event: EventOf<Self>);
+    fn handle_event(world: &mut World<Self>, node: NodeId, event: EventOf<Self>) {
+        Self::hear(world, node, event);
+    }
     /// Runs a scheduled job.
     fn job(world: &mut World<Self>, node: NodeId, job: Self::Job);
 
@@ -83,8 +94,8 @@ pub trait Host: Sized {
     fn describe(message: &MessageOf<Self>) -> String;
 
     /// The node that a fault hits instead of `node`, when `node` is not part of the cluster.
-    fn fault_target(_world: &World<Self>, node: NodeId) -> NodeId {
-        node
+    fn fault_target(world: &World<Self>, node: NodeId) -> NodeId {
+        Self::stand_in(world, node)
     }
 
     /// The current leader, if there is one.
@@ -123,7 +134,43 @@ pub trait Host: Sized {
         0
     }
     /// The state of all nodes as text, for a report.
-    fn report(_world: &World<Self>) -> String {
+    fn report(world: &World<Self>) -> String {
+        Self::standing(world)
+    }
+
+    /// The earlier name of [`Self::start`]. One of the two must be implemented.
+    #[deprecated = "implement `start`"]
+    fn wake(_world: &mut World<Self>, _node: NodeId) -> StartResult<Self::Protocol> {
+        panic!("{} must implement `start`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::crashed`]. One of the two must be implemented.
+    #[deprecated = "implement `crashed`"]
+    fn fall(_world: &mut World<Self>, _node: NodeId, _power: bool) {
+        panic!("{} must implement `crashed`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::handle_event`]. One of the two must be implemented.
+    #[deprecated = "implement `handle_event`"]
+    fn hear(_world: &mut World<Self>, _node: NodeId, _event: EventOf<Self>) {
+        panic!("{} must implement `handle_event`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::started`].
+    #[deprecated = "implement `started`"]
+    fn woken(_world: &mut World<Self>, _node: NodeId) {}
+    /// The earlier name of [`Self::turn_ended`].
+    #[deprecated = "implement `turn_ended`"]
+    fn turned(_world: &mut World<Self>, _node: NodeId) {}
+    /// The earlier name of [`Self::fault_target`].
+    #[deprecated = "implement `fault_target`"]
+    fn stand_in(_world: &World<Self>, node: NodeId) -> NodeId {
+        node
+    }
+    /// The earlier name of [`Self::report`].
+    #[deprecated = "implement `report`"]
+    fn standing(_world: &World<Self>) -> String {
         String::new()
     }
 }
+
+// The names of the first release, for programs that use them.
+#[doc(hidden)]
+pub use StartResult as Wake;

@@ -64,6 +64,7 @@ pub mod byzantine;
 pub mod client;
 pub mod client_history;
 pub mod clock;
+mod deprecated;
 pub mod disk;
 pub mod faults;
 pub mod host;
@@ -84,3 +85,9 @@ pub mod topology;
 pub mod trace;
 pub mod watcher;
 pub mod world;
+
+/// The earlier name of [`client_history`].
+#[deprecated = "use `client_history::ClientHistory`"]
+pub mod journal {
+    pub use crate::client_history::ClientHistory as Journal;
+}

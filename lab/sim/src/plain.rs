@@ -75,6 +75,7 @@ pub trait Workload: Sized {
 }
 
 /// A protocol with its own [`Workload`].
+#[allow(deprecated)]
 pub trait Subject: Protocol + Sized {
     /// The clients and what they know, and whatever the checks need.
     type Load;
@@ -82,15 +83,37 @@ pub trait Subject: Protocol + Sized {
     /// Creates the clients of a new world.
     fn load(plan: &Plan, dice: &mut Dice) -> Self::Load;
     /// Creates a node that starts.
-    fn start(plan: &Plan, context: StartContext<'_, Self>) -> Self;
+    fn start(plan: &Plan, context: StartContext<'_, Self>) -> Self {
+        Self::wake(plan, context)
+    }
     /// Handles an event that the protocol gave to its host.
-    fn handle_event(world: &mut PlainWorld<Self>, node: NodeId, event: Self::Event);
+    fn handle_event(world: &mut PlainWorld<Self>, node: NodeId, event: Self::Event) {
+        Self::heard(world, node, event);
+    }
     /// Runs the next step of a client, which schedules its following one.
     fn tick(world: &mut PlainWorld<Self>, client: u64);
     /// Checks what must hold after each turn of a node.
-    fn check(world: &PlainWorld<Self>, node: NodeId) -> Result<(), Violation>;
+    fn check(world: &PlainWorld<Self>, node: NodeId) -> Result<(), Violation> {
+        Self::judge(world, node)
+    }
     /// True when the final state is reached. Asked in the recovery phase only.
     fn is_finished(world: &PlainWorld<Self>) -> bool;
+
+    /// The earlier name of [`Self::start`]. One of the two must be implemented.
+    #[deprecated = "implement `start`"]
+    fn wake(_plan: &Plan, _context: StartContext<'_, Self>) -> Self {
+        panic!("{} must implement `start`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::handle_event`]. One of the two must be implemented.
+    #[deprecated = "implement `handle_event`"]
+    fn heard(_world: &mut PlainWorld<Self>, _node: NodeId, _event: Self::Event) {
+        panic!("{} must implement `handle_event`", std::any::type_name::<Self>())
+    }
+    /// The earlier name of [`Self::check`]. One of the two must be implemented.
+    #[deprecated = "implement `check`"]
+    fn judge(_world: &PlainWorld<Self>, _node: NodeId) -> Result<(), Violation> {
+        panic!("{} must implement `check`", std::any::type_name::<Self>())
+    }
 }
 
 impl<P: Subject> Workload for P {
@@ -193,6 +216,8 @@ fn sync<W: Workload>(world: &mut PlainWorld<W>, node: NodeId) {
 }
 
 impl<W: Workload> Host for Plain<W> {
+    crate::deprecated::methods_of_host!();
+
     type Protocol = W::Protocol;
     type Job = Synced;
     type Load = W::Load;
@@ -313,3 +338,7 @@ impl<W: Workload> Host for Plain<W> {
         W::is_finished(world)
     }
 }
+
+// The names of the first release, for programs that use them.
+#[doc(hidden)]
+pub use {NodeStatus as Standing, StartContext as Waking};

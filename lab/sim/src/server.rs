@@ -319,3 +319,13 @@ pub fn history(plan: Plan) -> (String, Option<Violation>) {
     runner::run_world(&mut world);
     (world.load.client_history.history(), world.broken)
 }
+
+/// The earlier name of [`MEMBER_TIMEOUT`].
+#[deprecated = "use `MEMBER_TIMEOUT`"]
+pub const PATIENCE: Duration = MEMBER_TIMEOUT;
+
+/// The earlier name of [`addresses`].
+#[deprecated = "use `addresses`"]
+pub mod places {
+    pub use super::addresses::{Addresses as Places, address as place, holder, take, url, urls};
+}

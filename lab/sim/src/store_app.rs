@@ -271,3 +271,7 @@ impl App for Store {
         numbers.iter().fold(7, |sum, number| hash(sum, &number.to_be_bytes()))
     }
 }
+
+/// The earlier name of [`BatchOutput`].
+#[deprecated = "use `BatchOutput`"]
+pub type News = BatchOutput;

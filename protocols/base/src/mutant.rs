@@ -29,14 +29,26 @@
 //! mutant and name the broken property. So assertions that only repeat a checker are disabled while
 //! a mutant is active ([`guards_sleep`]); all others stay active.
 
+#[doc(hidden)]
+pub mod first_release;
+
+#[allow(deprecated)]
+pub use first_release::*;
+
 /// True while the bug with this name is active; always false in a build that ships. The name is one of the calling crate's
-/// [`mutants!`](crate::mutants).
+/// [`mutants!`](crate::mutants), or one of the first release if that crate has no module `mutants`.
 #[macro_export]
 #[allow(clippy::crate_in_macro_def)]
 macro_rules! mutant {
-    ($name:ident) => {
-        $crate::mutant::is_active(crate::mutants::$name)
-    };
+    ($name:ident) => {{
+        #[allow(unused_imports, deprecated)]
+        use $crate::mutant::first_release as mutants;
+        {
+            #[allow(unused_imports)]
+            use crate::*;
+            $crate::mutant::is_active(mutants::$name)
+        }
+    }};
 }
 
 /// One bug of the table.
@@ -174,6 +186,13 @@ mod tests {
         assert_eq!(mutants::ALL.len(), 2);
         assert!(!is_active(mutants::EXAMPLE_4_FIRST) && !is_active(mutants::EXAMPLE_21_SECOND));
         assert!(!guards_sleep());
+    }
+
+    #[test]
+    #[allow(deprecated)]
+    fn a_crate_without_a_table_names_the_mutants_of_the_first_release() {
+        assert!(!crate::mutant!(RAFT_03_VOTE_ERASED));
+        assert_eq!((ALL[2].id, ALL[2].name), (RAFT_03_VOTE_ERASED, "RAFT_03_VOTE_ERASED"));
     }
 
     #[cfg(quorate_mutants)]

@@ -37,6 +37,7 @@ mod core;
 mod cut;
 mod delayed;
 mod deleted_names;
+mod deprecated;
 mod descriptors;
 pub mod etcd;
 mod event_buffer;

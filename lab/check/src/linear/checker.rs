@@ -218,3 +218,9 @@ impl<S: Object> Checker<'_, S> {
 fn about<S: Object>(part: &Part<S>) -> String {
     if part.key.is_nil() { String::new() } else { format!(" on key {}", part.key) }
 }
+
+/// The earlier name of [`check`].
+#[deprecated = "use `check`"]
+pub fn judge<S: Object>(history: &History, options: &Options) -> Result<Report, HistoryError> {
+    check::<S>(history, options)
+}

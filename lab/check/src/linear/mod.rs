@@ -26,3 +26,5 @@ pub mod spec;
 pub mod zones;
 
 pub use checker::check;
+#[allow(deprecated)]
+pub use checker::judge;

@@ -416,6 +416,12 @@ impl<'a, S: Spec> Search<'a, S> {
         self.deepest
     }
 
+    /// The earlier name of [`Self::reported`].
+    #[deprecated = "use `reported`"]
+    pub fn told(&self) -> usize {
+        self.reported()
+    }
+
     /// The trail as indexes of items.
     fn places(&self) -> Vec<usize> {
         let mut spent = vec![0; self.unknown.len()];

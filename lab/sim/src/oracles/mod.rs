@@ -189,3 +189,23 @@ impl Oracles {
         })
     }
 }
+
+impl Oracles {
+    /// A member starts.
+    #[deprecated = "use `GroupOracles::born`"]
+    pub fn born(&mut self, node: NodeId) {
+        self.consensus.born(node);
+    }
+
+    /// The number of committed entries.
+    #[deprecated = "use `GroupOracles::committed`"]
+    pub fn committed(&self) -> u64 {
+        self.consensus.committed()
+    }
+}
+
+/// The earlier name of [`store_model`].
+#[deprecated = "use `store_model::StoreModel`"]
+pub mod history {
+    pub use super::store_model::StoreModel as History;
+}

@@ -224,3 +224,7 @@ pub trait Machine: Protocol + Sized {
     /// The final checks, after the members came to rest.
     fn scan(world: &mut World<Replica<Self>>);
 }
+
+// The names of the first release, for programs that use them.
+#[doc(hidden)]
+pub use Sorted as Told;

@@ -212,6 +212,8 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> Host for Replica<M> {
+    crate::deprecated::methods_of_host!(all);
+
     type Protocol = M;
     type Job = Job;
     type Load = M::Load;

@@ -266,3 +266,13 @@ pub fn serves(world: &ServerWorld, node: NodeId, group: GroupId) -> bool {
     let raft = world.protocol(node).and_then(|machine| machine.raft(group));
     raft.is_some_and(|raft| raft.membership().is_voter(node))
 }
+
+/// The earlier name of [`HostState`].
+#[deprecated = "use `HostState`"]
+pub type Side = HostState;
+
+/// The earlier name of [`dial_contacts`].
+#[deprecated = "use `dial_contacts`"]
+pub fn greet(world: &mut ServerWorld, node: NodeId) {
+    dial_contacts(world, node);
+}

@@ -159,6 +159,12 @@ pub fn is_retired(name: &str) -> bool {
     RETIRED.contains(&name)
 }
 
+/// The earlier name of [`is_retired`].
+#[deprecated = "use `is_retired`"]
+pub fn is_fossil(name: &str) -> bool {
+    is_retired(name)
+}
+
 /// Finds the flag that replaced `experimental-…` of etcd 3.5 and before.
 pub fn find_experimental(name: &str) -> Option<&'static Flag> {
     find(name.strip_prefix("experimental-")?)

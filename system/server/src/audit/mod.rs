@@ -52,6 +52,12 @@ pub struct Audit {
     every: Duration,
 }
 
+/// The earlier name of [`sharing_notes`].
+#[deprecated = "use `sharing_notes`"]
+pub fn carried<W: Future>(work: W) -> impl Future<Output = W::Output> {
+    sharing_notes(work)
+}
+
 /// A call for the audit log.
 pub struct Call {
     /// The called method.
