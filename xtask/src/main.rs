@@ -10,6 +10,7 @@ mod codegen;
 mod differ;
 mod fuzz;
 mod mutants;
+mod promises;
 mod soak;
 mod tidy;
 
@@ -37,6 +38,8 @@ enum Command {
     Soak(soak::Arguments),
     /// Find dead references, long files and functions, and unused dependencies.
     Tidy,
+    /// Find what a release offered and this build does not: Rust items, commands, flags, calls, routes and metrics.
+    Promises(promises::Arguments),
     /// Measure Quorate against another system.
     #[cfg(feature = "bench")]
     Bench(bench::Arguments),
@@ -52,6 +55,7 @@ fn main() -> ExitCode {
         Command::Fuzz(arguments) => fuzz::run(&arguments),
         Command::Soak(arguments) => soak::run(&arguments),
         Command::Tidy => tidy::run(&names()),
+        Command::Promises(arguments) => promises::run(&arguments),
         #[cfg(feature = "bench")]
         Command::Bench(arguments) => bench::run(&arguments),
         #[cfg(feature = "bench")]
