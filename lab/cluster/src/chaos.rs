@@ -1,7 +1,6 @@
 //! Random schedules from a seed: a phase with faults, then a phase without faults in which the cluster must make
 //! progress.
 
-use crate::stage::Stage;
 use crate::world::World;
 use quorate_base::{Dice, Input, Instant, NodeId};
 use quorate_raft::{Config, Request};

@@ -16,7 +16,7 @@
 
 use super::config;
 use quorate_base::{Input, NodeId, Protocol};
-use quorate_cluster::{Letter, Stage, World};
+use quorate_cluster::{Letter, World};
 use quorate_raft::{Message, Role};
 use std::collections::VecDeque;
 use std::time::Duration;

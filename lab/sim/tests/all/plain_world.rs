@@ -59,6 +59,7 @@ impl Protocol for Gossip {
     }
 }
 
+// With the names of the first release, which must keep working.
 impl Subject for Gossip {
     /// The greatest number so far.
     type Load = u64;
@@ -67,12 +68,12 @@ impl Subject for Gossip {
         0
     }
 
-    fn start(_plan: &Plan, context: StartContext<'_, Gossip>) -> Gossip {
+    fn wake(_plan: &Plan, context: StartContext<'_, Gossip>) -> Gossip {
         let greatest = context.journal.iter().copied().max().unwrap_or(0);
         Gossip { nodes: context.nodes, greatest, dice: context.dice, next: context.now }
     }
 
-    fn handle_event(_world: &mut PlainWorld<Gossip>, _node: NodeId, _event: ()) {}
+    fn heard(_world: &mut PlainWorld<Gossip>, _node: NodeId, _event: ()) {}
 
     fn tick(world: &mut PlainWorld<Gossip>, client: u64) {
         if world.peace.is_none() {
@@ -85,7 +86,7 @@ impl Subject for Gossip {
         }
     }
 
-    fn check(world: &PlainWorld<Gossip>, node: NodeId) -> Result<(), Violation> {
+    fn judge(world: &PlainWorld<Gossip>, node: NodeId) -> Result<(), Violation> {
         let known = world.protocol(node).map_or(0, |gossip| gossip.greatest);
         let durable = world.host(node).durable().iter().copied().max().unwrap_or(0);
         if durable <= known && known <= world.load {
@@ -261,6 +262,7 @@ fn lie_of(plan: &Plan, node: NodeId) -> Lie {
     if node == liar { lies[(plan.seed / plan.nodes % 3) as usize] } else { Lie::Honest }
 }
 
+// With the names of the first release, which must keep working.
 impl ByzantineSubject for Broadcast {
     /// What each honest node delivered.
     type Load = BTreeMap<NodeId, u8>;
@@ -273,7 +275,7 @@ impl ByzantineSubject for Broadcast {
         lie_of(plan, node)
     }
 
-    fn start(plan: &Plan, context: StartContext<'_, ByzantineNode<Broadcast>>) -> Broadcast {
+    fn wake(plan: &Plan, context: StartContext<'_, ByzantineNode<Broadcast>>) -> Broadcast {
         Broadcast {
             id: context.node,
             nodes: context.nodes,
@@ -288,7 +290,7 @@ impl ByzantineSubject for Broadcast {
         }
     }
 
-    fn handle_event(world: &mut PlainWorld<ByzantineNode<Broadcast>>, node: NodeId, value: u8) {
+    fn heard(world: &mut PlainWorld<ByzantineNode<Broadcast>>, node: NodeId, value: u8) {
         if world.protocol(node).is_some_and(ByzantineNode::is_honest) {
             world.load.insert(node, value);
         }
@@ -296,7 +298,7 @@ impl ByzantineSubject for Broadcast {
 
     fn tick(_world: &mut PlainWorld<ByzantineNode<Broadcast>>, _client: u64) {}
 
-    fn check(world: &PlainWorld<ByzantineNode<Broadcast>>, _node: NodeId) -> Result<(), Violation> {
+    fn judge(world: &PlainWorld<ByzantineNode<Broadcast>>, _node: NodeId) -> Result<(), Violation> {
         let values: BTreeSet<u8> = world.load.values().copied().collect();
         let sender_lies = lie_of(&world.plan, NodeId(1)) != Lie::Honest;
         let right = values.len() <= 1 && (sender_lies || values.iter().all(|value| *value == 7));
