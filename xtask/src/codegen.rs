@@ -43,6 +43,9 @@ const ROOTS: [&str; 24] = [
     "quorate/v1/discovery.proto",
 ];
 
+/// So many of [`ROOTS`] have their calls in the closed enum `rpcs::Rpc`. New files come after them.
+const CLOSED_ROOTS: usize = 24;
+
 /// The options of `xtask codegen`.
 #[derive(clap::Args)]
 pub struct Arguments {
@@ -95,19 +98,19 @@ fn generate() -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
         let name = entry.file_name().to_string_lossy().into_owned();
         files.insert(name, fs::read(entry.path())?);
     }
-    files.insert("rpcs.rs".to_owned(), rpcs(&descriptors).into_bytes());
+    files.insert("rpcs.rs".to_owned(), rpcs(&descriptors, false).into_bytes());
+    files.insert("calls.rs".to_owned(), rpcs(&descriptors, true).into_bytes());
     let mut plain = descriptors;
     plain.file.iter_mut().for_each(|file| file.source_code_info = None);
     files.insert("descriptor.bin".to_owned(), plain.encode_to_vec());
     Ok(files)
 }
 
-/// An enum of all calls. Code that must decide something for each call matches on it, so a call added by a new version
-/// of the API is a compile error until it is handled.
-fn rpcs(descriptors: &prost_types::FileDescriptorSet) -> String {
+/// An enum of calls: the open one with all of them, or the closed one that was released.
+fn rpcs(descriptors: &prost_types::FileDescriptorSet, is_open: bool) -> String {
     let mut rows = Vec::new();
-    for root in ROOTS {
-        let file = descriptors.file.iter().find(|file| file.name() == root);
+    for root in if is_open { &ROOTS[..] } else { &ROOTS[..CLOSED_ROOTS] } {
+        let file = descriptors.file.iter().find(|file| file.name() == *root);
         let file = file.expect("every root was compiled");
         for service in &file.service {
             let prefix = if service.name() == "KV" { "Kv" } else { service.name() };
@@ -124,10 +127,13 @@ fn rpcs(descriptors: &prost_types::FileDescriptorSet) -> String {
     let all = list(&|name, _| format!("        Rpc::{name},\n"));
     let of_path = list(&|name, path| format!("            \"{path}\" => Some(Rpc::{name}),\n"));
     let paths = list(&|name, path| format!("            Rpc::{name} => \"{path}\",\n"));
-    let count = rows.len();
+    let (open, list) = match is_open {
+        true => ("#[non_exhaustive]\n", "&[Rpc] = &".to_owned()),
+        false => ("", format!("[Rpc; {}] = ", rows.len())),
+    };
     format!(
-        "/// Every call of the API.\n#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]\npub enum Rpc {{\n\
-         {variants}}}\n\nimpl Rpc {{\n    /// All of them, in the order of their files.\n    pub const ALL: [Rpc; {count}] = \
+        "/// A call of the API.\n#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]\n{open}pub enum Rpc {{\n\
+         {variants}}}\n\nimpl Rpc {{\n    /// All of them, in the order of their files.\n    pub const ALL: {list}\
          [\n{all}    ];\n\n    /// The call under a path.\n    pub fn of_path(path: &str) -> Option<Rpc> {{\n        \
          match path {{\n{of_path}            _ => None,\n        }}\n    }}\n\n    /// Its path.\n    pub fn path(self) -> \
          &'static str {{\n        match self {{\n{paths}        }}\n    }}\n}}\n"

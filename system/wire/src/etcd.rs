@@ -44,7 +44,13 @@ pub mod v3electionpb {
     include!("gen/v3electionpb.rs");
 }
 
-/// An enum of all methods of the services above.
+/// An enum of the methods of all services. It is open, and grows with the API.
+#[rustfmt::skip]
+pub mod calls {
+    include!("gen/calls.rs");
+}
+
+/// An enum of the methods of the services that existed before [`calls`]. It is closed, and does not grow.
 #[rustfmt::skip]
 pub mod rpcs {
     include!("gen/rpcs.rs");

@@ -1,4 +1,4 @@
-/// Every call of the API.
+/// A call of the API.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Rpc {
     /// `/etcdserverpb.KV/Range`
