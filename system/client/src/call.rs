@@ -9,8 +9,8 @@ use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::{Code, Request, Response, Status};
 
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::etcd::etcdserverpb::{AuthenticateRequest, AuthenticateResponse};
-use quorate_wire::etcd::rpcs::Rpc;
 use quorate_wire::native::v1::GossipAvoidResponse;
 
 use crate::channel::Channel;

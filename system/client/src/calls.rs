@@ -6,12 +6,12 @@
 use crate::channel::Channel;
 use tonic::{Code, Request, Response, Status, Streaming};
 
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::etcdserverpb::kv_client::KvClient;
 use quorate_wire::etcd::etcdserverpb::lease_client::LeaseClient;
 use quorate_wire::etcd::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_wire::etcd::etcdserverpb::watch_client::WatchClient;
-use quorate_wire::etcd::rpcs::Rpc;
 
 use crate::call::Kind;
 use crate::options::Options;

@@ -19,7 +19,7 @@
 
 use std::time::Duration;
 
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::config_client::ConfigClient;
 use tonic::{Code, Response, Status, Streaming};

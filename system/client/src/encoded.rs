@@ -2,7 +2,7 @@
 
 use bytes::{Buf, BufMut, Bytes};
 use quorate_wire::codec::{CALL_BUFFER, YIELD_THRESHOLD};
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use tonic::client::Grpc;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Request, Response, Status};

@@ -20,7 +20,7 @@ macro_rules! calls {
                 /// # Errors
                 /// Any error of a call. An etcd server does not have this call and answers Unimplemented.
                 pub async fn $name(&self, request: $crate::native::$ask) -> Result<$crate::native::$answer, $crate::Error> {
-                    self.exchange($crate::call::Kind::$kind, $crate::etcd::rpcs::Rpc::$rpc, &request).await
+                    self.exchange($crate::call::Kind::$kind, $crate::etcd::calls::Rpc::$rpc, &request).await
                 }
             )*
         }

@@ -18,6 +18,8 @@
 //! outcome into a message. It keeps no state that must survive a restart.
 
 #![forbid(unsafe_code)]
+// The proof that the future of a call is `Send` reaches from the router down into the state engine.
+#![recursion_limit = "256"]
 
 mod access;
 pub mod audit;

@@ -8,7 +8,7 @@
 
 use super::config;
 use quorate_base::{Input, NodeId};
-use quorate_cluster::{World};
+use quorate_cluster::World;
 use quorate_raft::Request;
 use std::time::Duration;
 

@@ -16,7 +16,7 @@
 
 use super::config;
 use quorate_base::{Instant, NodeId};
-use quorate_cluster::{World};
+use quorate_cluster::World;
 use quorate_raft::Role;
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message;
 use quorate_balance::adaptive::{Answer, Chooser, Consistency, Preferences, Route};
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};

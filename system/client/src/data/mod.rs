@@ -56,7 +56,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::failure;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::{operation, operation_result};

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use prost::Message;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
 use tokio::time::Instant;
 use tonic::Code;

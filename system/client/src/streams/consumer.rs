@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
 
 use super::{StreamError, Streams};

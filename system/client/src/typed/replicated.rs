@@ -3,7 +3,7 @@
 use std::marker::PhantomData;
 
 use bytes::Bytes;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use crate::access::caller::Known;
 use crate::access::leader_watch::Ending;
 use crate::access::login::{self, Login};
 use crate::access::rights::{Needs, is_long, needs};
-use crate::audit::{self, Call};
+use crate::audit::{self, NamedCall};
 use crate::errors;
 use crate::keyspace::{self, Destination};
 use crate::service::Service;
@@ -16,7 +16,7 @@ use http_body::{Body as _, Frame};
 use http_body_util::BodyExt as _;
 use quorate_host::{Host, View};
 use quorate_wire::KEYSPACE_METADATA;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -47,12 +47,12 @@ pub async fn authorize<N: Future<Output = Response<Body>>>(
     let named = request.headers().get(KEYSPACE_METADATA);
     let named = named.filter(|_| keyspace::is_read_by(rpc.path()));
     let keyspace = named.map(|name| String::from_utf8_lossy(name.as_bytes()).into_owned());
-    let call = Call { rpc, user: user.clone(), peer };
+    let call = NamedCall::of(rpc, user.clone(), peer);
     let admitted = match admitted {
-        Ok(()) => {
-            audit.record_intent(&call, needs(rpc)).await.map_err(|why| errors::not_audited(&why))
+        Ok(()) if needs(rpc).is_admin() => {
+            audit.record_named_intent(&call).await.map_err(|why| errors::not_audited(&why))
         }
-        refused => refused,
+        other => other,
     };
     let work = async {
         keyspace.iter().for_each(|name| audit::note_keyspace(name));
@@ -68,11 +68,11 @@ pub async fn authorize<N: Future<Output = Response<Body>>>(
             (status.code().into(), !is_nobody && !audit::is_refusal(&status))
         }
     };
-    let response = audit.record_call(&service.host, call, work, outcome).await;
+    let response = audit.record_named(&service.host, call, work, outcome).await;
     if !is_long(rpc) {
         return response;
     }
-    let (audit, host, call) = (audit.clone(), service.host.clone(), Call { rpc, user, peer });
+    let (audit, host, call) = (audit.clone(), service.host.clone(), NamedCall::of(rpc, user, peer));
     let record_refusal = move |frame: Frame<Bytes>| {
         let status = frame.trailers_ref().and_then(Status::from_header_map);
         if let Some(status) = status.filter(audit::is_refusal) {

@@ -1,9 +1,9 @@
 //! The table of rights that each call needs (contract item 65).
 //!
-//! The table is a `match` without a wildcard over an enum that is generated from the `.proto` files. If a call is
-//! added, this file does not compile until the call has a row.
+//! The table is a `match` over an enum that is generated from the `.proto` files. If a call is added, clippy fails
+//! until the call has a row.
 
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 
 /// What a caller needs when authentication is on. Rights on keys depend on the request: the service checks them, or the
 /// store when it applies the command. See [`quorate_store::touch`].
@@ -38,7 +38,8 @@ impl Needs {
     }
 }
 
-/// What a call needs.
+/// What a call needs. Clippy fails if the last arm takes a call.
+#[deny(clippy::wildcard_enum_match_arm)]
 pub fn needs(rpc: Rpc) -> Needs {
     match rpc {
         Rpc::KvRange | Rpc::KvRangeStream => Needs::Keys,
@@ -95,18 +96,18 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::AuthAuthStatus | Rpc::GossipAvoid => Needs::Anybody,
         Rpc::AuthAuthenticate => Needs::Nothing,
         Rpc::AuthUserList | Rpc::AuthRoleList => Needs::Root,
-        Rpc::AuthUserAdd => Needs::RootInLog,
         // A user may read its own record and its own roles.
         Rpc::AuthUserGet => Needs::Anybody,
         Rpc::AuthUserDelete | Rpc::AuthUserChangePassword => Needs::RootInLog,
         Rpc::AuthUserGrantRole | Rpc::AuthUserRevokeRole | Rpc::AuthRoleAdd => Needs::RootInLog,
         Rpc::AuthRoleGet => Needs::Anybody,
         Rpc::AuthRoleDelete | Rpc::AuthRoleGrantPermission => Needs::RootInLog,
-        Rpc::AuthRoleRevokePermission => Needs::RootInLog,
+        Rpc::AuthUserAdd | Rpc::AuthRoleRevokePermission => Needs::RootInLog,
         // These calls put, read and delete keys below a name.
         Rpc::LockLock => Needs::Keys,
         Rpc::LockUnlock | Rpc::ElectionCampaign | Rpc::ElectionProclaim => Needs::Keys,
         Rpc::ElectionLeader | Rpc::ElectionObserve | Rpc::ElectionResign => Needs::Keys,
+        _ => Needs::Root,
     }
 }
 
@@ -140,7 +141,7 @@ mod tests {
 
     #[test]
     fn every_path_leads_to_its_row() {
-        for rpc in Rpc::ALL {
+        for &rpc in Rpc::ALL {
             assert_eq!(Rpc::of_path(rpc.path()), Some(rpc));
             let open = matches!(needs(rpc), Needs::Nothing);
             assert_eq!(open, rpc == Rpc::AuthAuthenticate, "{}", rpc.path());

@@ -26,6 +26,7 @@ use notes::{NOTES, Notes, take};
 use quorate_host::Host;
 use quorate_store::Action;
 use quorate_store::touch::{Right, Span};
+use quorate_wire::etcd::calls;
 use quorate_wire::etcd::rpcs::Rpc;
 use serde_json::{Value, json};
 use std::borrow::Cow;
@@ -82,6 +83,11 @@ impl Call {
 }
 
 impl NamedCall {
+    /// A gRPC call.
+    pub(crate) fn of(rpc: calls::Rpc, user: Option<Bytes>, peer: Option<SocketAddr>) -> NamedCall {
+        NamedCall { name: rpc.path().into(), user, peer }
+    }
+
     fn fields(&self, notes: Notes, rest: &[(&'static str, Value)]) -> String {
         let millis = quorate_host::time_of_day().as_millis();
         let user = self.user.as_ref().map(|user| notes::name(user));
@@ -206,12 +212,12 @@ impl Audit {
     pub(crate) fn record_refused_stream(
         &self,
         host: &Host,
-        call: &Call,
+        call: &NamedCall,
         keyspace: Option<&str>,
         code: tonic::Code,
     ) {
         let notes = Arc::new(Mutex::new(Notes::in_keyspace(keyspace)));
-        let (call, outcome) = (call.named(), Some((code.into(), false)));
+        let (call, outcome) = (call, Some((code.into(), false)));
         drop(OpenCall { audit: self, host, call, notes, outcome, is_done: false });
     }
 

@@ -14,7 +14,7 @@ use crate::metrics::variables;
 use crate::monitor::measure;
 use http::header::HOST;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 
 /// The prefix of the gateway's calls to etcd's services, and an old one that etcd still accepts.
 const GATEWAY: &str = "/v3/";

@@ -28,7 +28,7 @@ use http::{HeaderValue, Request};
 use quorate_host::{GroupId, View};
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings};
 use quorate_wire::KEYSPACE_METADATA;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quota::Quota;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

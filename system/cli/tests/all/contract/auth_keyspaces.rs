@@ -1,6 +1,6 @@
 //! Every call of the API with the metadata of another keyspace, made by users with and without rights in it.
 
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::KeyspaceCreateRequest;
 use quorate_client::native::keyspace_client::KeyspaceClient;
 

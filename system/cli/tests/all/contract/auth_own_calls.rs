@@ -1,6 +1,6 @@
 //! One request for each call of Quorate's own services, for the tests of the table of rights.
 
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::*;
 use tonic::Status;
 

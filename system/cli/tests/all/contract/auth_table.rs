@@ -2,7 +2,7 @@
 //! none, by a user without any rights, and by root. What each of them is told is a table here, as it
 //! is one in the server; a call that is new does not compile.
 
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::etcd::v3electionpb::election_client::ElectionClient;
 use quorate_client::etcd::v3electionpb::*;
 use quorate_client::etcd::v3lockpb::lock_client::LockClient;
@@ -86,6 +86,7 @@ pub fn takes(rpc: Rpc) -> Takes {
         Rpc::AuthRoleAdd | Rpc::AuthRoleGet | Rpc::AuthRoleList => Takes::Rights,
         Rpc::AuthRoleDelete => Takes::Rights,
         Rpc::AuthRoleGrantPermission | Rpc::AuthRoleRevokePermission => Takes::Rights,
+        _ => panic!("{rpc:?} has no row"),
     }
 }
 
@@ -363,7 +364,7 @@ pub(super) async fn compare(
     let mut wrong = Vec::new();
     // What ends the rules comes last.
     let (last, all): (Vec<Rpc>, Vec<Rpc>) =
-        Rpc::ALL.into_iter().partition(|rpc| *rpc == Rpc::AuthAuthDisable);
+        Rpc::ALL.iter().copied().partition(|rpc| *rpc == Rpc::AuthAuthDisable);
     for (rpc, (name, caller)) in
         all.into_iter().chain(last).flat_map(|rpc| callers.iter().map(move |caller| (rpc, *caller)))
     {

@@ -5,7 +5,7 @@ use super::mock::{Mock, grpc_health};
 use crate::contract::auth::{self, FLAGS};
 use crate::support::*;
 use quorate_client::etcd::authpb::permission;
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::discovery_client::DiscoveryClient;
 use quorate_client::native::{
     DiscoveryDeregisterRequest, DiscoveryListRequest, DiscoveryRegisterRequest,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_client::etcd::authpb::permission::Type;
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::streams_client::StreamsClient;
 use quorate_client::native::{self as pb, StreamEvent, StreamReason, StreamSelection};
 use quorate_client::streams::{Aggregate, ApplicationError, StreamError, Streams};

@@ -28,7 +28,7 @@ use http::{Method, Request, Response, Version};
 use http_body_util::{BodyExt, Full, Limited};
 use input::Documents;
 use prost_reflect::{MessageDescriptor, MethodDescriptor};
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use std::collections::HashMap;
 use tonic::Status;
 use transcode::{calls, framed};

@@ -9,7 +9,7 @@ use prost_reflect::{
     DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions,
 };
 use quorate_wire::etcd::DESCRIPTOR_SET;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use std::collections::HashMap;
 use tonic::{Code, Status};
 
@@ -27,7 +27,7 @@ pub fn calls() -> HashMap<&'static str, MethodDescriptor> {
         let method = service.methods().find(|known| known.name() == *method);
         (*path, method.expect("the table names real methods"))
     };
-    let own = Rpc::ALL.into_iter().filter_map(|rpc| {
+    let own = Rpc::ALL.iter().copied().filter_map(|rpc| {
         let path = rpc.path().strip_prefix('/').filter(|path| path.starts_with(OWN))?;
         let (service, method) = path.split_once('/')?;
         Some(call(&(path, service, method)))

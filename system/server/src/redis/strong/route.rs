@@ -12,7 +12,7 @@ use crate::router::Router;
 use crate::service::Service;
 use quorate_store::{DEFAULT_KEYSPACE, Keyspace, PARTITION_LEVEL};
 use quorate_wire::KEYSPACE_METADATA;
-use quorate_wire::etcd::rpcs::Rpc;
+use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1::redis_client::RedisClient;
 use quorate_wire::native::v1::{RedisExecuteRequest, RedisExecuteResponse};
 use std::sync::Arc;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use quorate_client::etcd::authpb::permission::Type;
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::{KeyspaceKind, KeyspaceSettings};
 use quorate_consul::route::{self, Endpoint};
 use quorate_resp::table;
@@ -113,6 +113,7 @@ fn row_of_rpc(rpc: Rpc) -> &'static str {
         MaintenanceHashKV | MaintenanceSnapshot | MaintenanceDowngrade | CutBegin => "",
         IdsNext | IdsGetLayout | IdsSetLayout | MonitorWatch | FaultsApply => "",
         LaboratoryList | LaboratoryPlay | LaboratoryCheck => "",
+        _ => panic!("{rpc:?} has no row"),
     }
 }
 
@@ -213,7 +214,7 @@ async fn every_call_has_its_record() {
     prepare(&root).await;
     compare(&std::mem::take(&mut rows), &log.take().await);
     // What turns authentication off comes last.
-    let mut all = Rpc::ALL;
+    let mut all = Rpc::ALL.to_vec();
     all.sort_by_key(|rpc| *rpc == Rpc::AuthAuthDisable);
     for rpc in all {
         for (user, client) in callers {

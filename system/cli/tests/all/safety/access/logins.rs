@@ -1,6 +1,6 @@
 //! Everything that a caller has opened ends with its login, and nothing else ends a login.
 
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;

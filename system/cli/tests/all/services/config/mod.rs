@@ -5,7 +5,7 @@ mod run;
 use std::time::Duration;
 
 use quorate_client::etcd::authpb::permission::Type;
-use quorate_client::etcd::rpcs::Rpc;
+use quorate_client::etcd::calls::Rpc;
 use quorate_client::native::config_client::ConfigClient;
 use quorate_client::native::*;
 use quorate_client::{Options, WriteError};
