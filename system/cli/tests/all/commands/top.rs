@@ -80,10 +80,8 @@ async fn each_request_counts_once_in_every_protocol_and_kind_of_keyspace() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn the_dashboard_has_a_strict_policy_and_bad_requests_name_their_limits() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let url = shared_endpoint().await;
     let page = look(url, "/dashboard").await;
     let policy = page.header("content-security-policy").unwrap();

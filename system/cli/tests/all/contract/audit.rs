@@ -58,10 +58,8 @@ async fn until_vouched(log: &Path, id: u64, records: usize) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn who_did_what_is_written_down_and_what_is_forged_is_found() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let (cluster, logs) = audited(dir.path()).await;
     let client = cluster.client_of(0).await;
@@ -160,10 +158,8 @@ async fn until_recorded(log: &Path, parts: &[&str]) {
 /// Locks and elections work in tasks of their own and may outlive their callers: what they touch and
 /// what came of it is written down all the same, over the gateway too.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn locks_and_elections_name_their_keys() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     let log = dir.path().join("audit.log");
     let flag = format!("--audit-log={}", log.display());
@@ -225,10 +221,8 @@ async fn locks_and_elections_name_their_keys() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn without_a_record_nothing_is_administered() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&["--bcrypt-cost=4"]).await;
     // A disk that is full from the beginning.
     cluster.arguments(0).push("--audit-log=/dev/full".to_owned());

@@ -41,10 +41,8 @@ fn needs_root(rpc: Rpc) -> bool {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn every_call_to_another_keyspace_is_refused_alike() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(FLAGS).await;
     let client = cluster.client().await;
     let create = KeyspaceCreateRequest { name: "shop".to_owned(), ..Default::default() };

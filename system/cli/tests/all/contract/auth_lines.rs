@@ -162,10 +162,8 @@ async fn c61_who_goes_away_leaves_no_key_behind_though_roles_have_changed() {
 
 /// Who waits longer than its token lives was somebody when it came.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c61_a_token_that_ends_in_line_does_not_end_the_wait() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let realm = realm_with(SHORT_TOKENS).await;
     let Realm { client, .. } = &realm;
     let root = as_user(client, "root", "rootpw").await;
@@ -190,10 +188,8 @@ async fn c61_a_token_that_ends_in_line_does_not_end_the_wait() {
 
 /// A name that no store can hold as a key ends one call, not every member.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn names_that_are_too_long_are_refused() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let Realm { cluster, root, .. } = &realm().await;
     let long = "n".repeat(70_000);
     let lease = root.grant(600).await;

@@ -203,10 +203,8 @@ async fn c44_a_watch_that_is_not_allowed_is_refused_inside_of_the_stream() {
 
 /// Quorate ends a watch whose keys may no longer be read; etcd lets it go on.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c44_a_watch_ends_when_its_right_is_taken_away() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let Realm { root, reader, .. } = &realm().await;
     let (_requests, mut answers) = watching(reader, watch_key("a")).await;
     assert!(answers.next().await.unwrap().unwrap().created);

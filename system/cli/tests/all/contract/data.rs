@@ -43,10 +43,8 @@ fn linearizable(served: &Served) -> i64 {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_key_is_written_read_and_deleted_by_its_version() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let client = client().await;
     let data = client.data();
     assert_eq!(data.get("d1/k").await.unwrap().value, None);
@@ -85,10 +83,8 @@ async fn a_key_is_written_read_and_deleted_by_its_version() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_scan_shows_one_state_over_all_its_pages() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = Client::with_endpoints([cluster.endpoint(0).to_owned()]).unwrap();
     let data = client.data();
@@ -143,10 +139,8 @@ async fn a_scan_shows_one_state_over_all_its_pages() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn the_operations_of_a_batch_have_results_of_their_own() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let data = client().await.data();
     data.put("d2/old", "1").await.unwrap();
     let conditional = DataPutRequest {
@@ -176,10 +170,8 @@ async fn the_operations_of_a_batch_have_results_of_their_own() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_transaction_applies_everything_or_nothing() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let data = client().await.data();
     let version = data.put("d3/from", "10").await.unwrap();
     let conditions =
@@ -209,10 +201,8 @@ async fn a_transaction_applies_everything_or_nothing() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn bad_input_is_refused_with_the_value_and_the_way_out() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let data = client().await.data();
     let invalid = Code::InvalidArgument;
     refused(data.get("").await, invalid, &["key is not provided"]);
@@ -261,10 +251,8 @@ async fn take(changes: &mut quorate_client::data::Changes, count: usize) -> Vec<
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_watch_misses_nothing_while_its_member_restarts() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&[]).await;
     let options = Options {
         endpoints: vec![cluster.endpoint(0).to_owned()],

@@ -70,10 +70,8 @@ fn served(served: &Served) -> (Level, u32, u32) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn values_of_all_types_are_changed_read_and_deleted() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     create(&cluster, 1).await;
     let data = carts(&cluster, 0);
@@ -136,10 +134,8 @@ async fn values_of_all_types_are_changed_read_and_deleted() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_scan_visits_each_key_once_over_all_its_pages() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     create(&cluster, 1).await;
     let data = carts(&cluster, 0);
@@ -189,10 +185,8 @@ async fn a_scan_visits_each_key_once_over_all_its_pages() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn each_request_chooses_how_many_replicas_take_part() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     create(&cluster, 3).await;
     let first = carts(&cluster, 0);
@@ -226,10 +220,8 @@ async fn each_request_chooses_how_many_replicas_take_part() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_without_the_keyspace_passes_calls_on() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     create(&cluster, 1).await;
     for member in 0..3 {
@@ -239,10 +231,8 @@ async fn a_member_without_the_keyspace_passes_calls_on() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn what_a_kind_does_not_offer_is_refused_with_the_way_out() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     create(&cluster, 1).await;
     let (data, unable) = (carts(&cluster, 0), Code::FailedPrecondition);
@@ -286,10 +276,8 @@ async fn what_a_kind_does_not_offer_is_refused_with_the_way_out() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn all_members_agree_on_serial_keys() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(FLAGS).await;
     create(&cluster, 3).await;
     let members = [0, 1, 2].map(|member| carts(&cluster, member).serial());
@@ -329,10 +317,8 @@ async fn all_members_agree_on_serial_keys() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn the_permissions_in_the_keyspace_decide() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(FLAGS).await;
     let client = cluster.client().await;
     create(&cluster, 1).await;

@@ -17,7 +17,7 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 
 use crate::support::http::{Answer, begin, post, send};
 use crate::support::ports::free_ports;
-use crate::support::{Client, Cluster, Code, Kind, eventually, shared, shared_endpoint};
+use crate::support::{Client, Cluster, Code, eventually, shared, shared_endpoint};
 
 /// How long a test waits for members that lost each other, or found each other again.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -75,10 +75,8 @@ async fn get(
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_follower_that_is_cut_off_knows_how_old_its_state_can_be() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let (cluster, cut) = with_relays().await;
     let all = RustClient::with_endpoints((0..3).map(|i| cluster.endpoint(i).to_owned())).unwrap();
     all.data().put("k", "old").await.unwrap();
@@ -143,10 +141,8 @@ async fn call(method: &str, body: Value) -> Answer {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn json_reaches_every_method_that_reflection_names() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut reflection = ServerReflectionClient::new(shared().await.channel());
     let symbol = MessageRequest::FileContainingSymbol("quorate.v1.Data".to_owned());
     let request = ServerReflectionRequest { host: String::new(), message_request: Some(symbol) };

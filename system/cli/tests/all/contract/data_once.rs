@@ -11,7 +11,7 @@ use quorate_wire::failure;
 
 use super::placement::run;
 use crate::support::client::Line;
-use crate::support::{Cluster, Code, Kind, eventually};
+use crate::support::{Cluster, Code, eventually};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 /// A repeat gets its first answer for this long.
@@ -59,10 +59,8 @@ async fn new_id(data: &mut DataClient<Line>) -> Option<OperationId> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_repeated_write_gets_its_first_answer_at_any_member() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let leader = cluster.leader().await;
     let (mut data, begun) = (data_of(&cluster, leader).await, Instant::now());

@@ -16,7 +16,7 @@ use super::data_freshness::with_relays;
 use super::placement::{client_of, run};
 use crate::support::api::MemberRemoveRequest;
 use crate::support::client::Line;
-use crate::support::{Cluster, Code, Kind, eventually};
+use crate::support::{Cluster, Code, eventually};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -83,10 +83,8 @@ async fn tokens_of_all_calls(mut data: DataClient<Line>) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_read_replica_answers_by_itself_and_keeps_its_promises_when_it_is_cut_off() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let (cluster, cut) = with_relays().await;
     let too_many = run(&cluster, "keyspace create prices --read-replicas 1").await.failed(1);
     assert!(too_many.contains("need 4 members, and there are 3"), "{too_many}");

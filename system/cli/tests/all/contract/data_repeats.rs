@@ -9,13 +9,11 @@ use rustix::process::Signal;
 use tokio::sync::mpsc;
 
 use super::data_eventual::{carts, create};
-use crate::support::{Cluster, Code, Kind};
+use crate::support::{Cluster, Code};
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_repeat_at_any_member_gets_the_first_answer() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     create(&cluster, 3).await;
     let members = [0, 1, 2].map(|member| carts(&cluster, member));
@@ -51,10 +49,8 @@ async fn a_repeat_at_any_member_gets_the_first_answer() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn increments_are_exact_while_members_pause_and_die() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     create(&cluster, 3).await;
     let client = Client::with_endpoints((0..3).map(|member| cluster.endpoint(member))).unwrap();

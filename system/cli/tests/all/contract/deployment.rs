@@ -68,10 +68,8 @@ fn the_parts_of_the_manifest_find_each_other() {
 
 /// The liveness probe of the manifest restarts whoever does not answer it, and a restart does not help a member that waits.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_that_waits_for_the_others_is_alive_and_not_ready() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let directory = tempfile::tempdir().expect("a directory");
     let url = ports::free_ports(5).into_iter().map(|port| format!("http://127.0.0.1:{port}"));
     let [client, metrics, peer, second, third] = url.collect::<Vec<_>>().try_into().expect("five");
@@ -100,10 +98,8 @@ async fn a_member_that_waits_for_the_others_is_alive_and_not_ready() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn the_probes_are_answered_and_the_hook_before_a_stop_moves_the_leader() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let manifest = manifest();
     let mut cluster = Cluster::three(&[]).await;
     let leader = cluster.leader().await;
@@ -142,11 +138,9 @@ async fn the_probes_are_answered_and_the_hook_before_a_stop_moves_the_leader() {
 
 /// docs/deployment.md, "Scaling up": all pods get the new list, and the old ones are restarted for it.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_stateful_set_of_three_becomes_one_of_four() {
     // Etcd refuses every change until all members have known each other for five seconds.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let client = cluster.client().await;
     client.write("k", "kept").await;

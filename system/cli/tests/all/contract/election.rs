@@ -172,11 +172,8 @@ async fn c63_a_candidate_who_goes_away_leaves_the_line() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c63_a_candidate_whose_lease_ended_is_not_elected() {
-    if Kind::current() == Kind::Etcd {
-        // It is congratulated there: docs/etcd-differences.md.
-        return;
-    }
     let client = shared().await;
     let first = campaign(&client, "c63/gone", 0, "first").await.unwrap().leader.unwrap();
     let lease = client.grant(600).await;

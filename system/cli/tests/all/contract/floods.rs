@@ -44,11 +44,9 @@ fn open_many_files() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn ten_thousand_silent_connections_cost_little_and_keep_nobody_out() {
     // Etcd has no such limit.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     open_many_files();
     let cluster = Cluster::single(&["--handshake-timeout", "10s"]).await;
     let (url, process) = (cluster.endpoint(0).to_owned(), cluster.process_id(0));
@@ -91,11 +89,9 @@ async fn ten_thousand_silent_connections_cost_little_and_keep_nobody_out() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn connections_beyond_the_limit_are_closed() {
     // Etcd has no such limit.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&["--max-connections", "8"]).await;
     let address = cluster.endpoint(0).strip_prefix("http://").unwrap().to_owned();
     let mut clients = Vec::new();
@@ -120,11 +116,9 @@ async fn connections_beyond_the_limit_are_closed() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn large_answers_wait_for_each_other() {
     // Etcd has no such limit.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     const VALUES: usize = 32;
     const READERS: usize = 12;
     let flags = ["--max-answer-bytes", "50331648", "--quota-backend-bytes", "-1"];
@@ -170,11 +164,9 @@ async fn large_answers_wait_for_each_other() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_large_answer_in_json_keeps_its_room_until_it_is_read() {
     // Etcd has no such limit.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     const VALUES: usize = 8;
     let flags = ["--max-answer-bytes", "14680064", "--quota-backend-bytes", "-1"];
     let cluster = Cluster::single(&flags).await;

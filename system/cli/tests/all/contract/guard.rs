@@ -58,10 +58,8 @@ fn fenced<T: std::fmt::Debug>(answer: Result<T, Status>, words: &[&str]) -> Stat
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_write_needs_the_token_of_the_holder() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     guard(&client, "orders/", "orders-lock").await.unwrap();
@@ -89,10 +87,8 @@ async fn a_write_needs_the_token_of_the_holder() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn no_way_of_writing_goes_around_a_guard() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     let (_, token) = take(&client, "l", 0).await;
@@ -127,10 +123,8 @@ fn range_delete(key: &str, end: &str) -> DeleteRangeRequest {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn guards_are_listed_removed_and_survive_a_restart() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     guard(&client, "a/", "l").await.unwrap();
@@ -161,10 +155,8 @@ async fn guards_are_listed_removed_and_survive_a_restart() {
 
 /// A lease that expires takes its guarded keys with it: a dead client must not leave them for ever.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn what_expires_goes_also_under_a_guard() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     let lease = client.grant(5).await;
@@ -223,10 +215,8 @@ async fn until_there(path: &Path) -> String {
 /// A holder that sleeps for longer than its lease wakes up, believes that it holds the lock, and writes: it is refused,
 /// and what the next holder wrote meanwhile stays.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_paused_holder_that_wakes_up_too_late_is_refused() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = cluster.client().await;
     let endpoints: Vec<&str> = (0..3).map(|i| cluster.endpoint(i)).collect();

@@ -11,7 +11,7 @@ use crate::contract::keyspaces::{PATIENCE, create, refused};
 use crate::contract::tls::{connect, here, text};
 use crate::support::authority::{Authority, Identity, Says, client, server};
 use crate::support::ports::free_ports;
-use crate::support::{Cluster, Code, Kind, eventually};
+use crate::support::{Cluster, Code, eventually};
 
 /// Three members that serve clients over TLS alone.
 struct Secured {
@@ -83,10 +83,8 @@ fn orders(client: &Client) -> Client {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn any_member_serves_any_keyspace_over_tls() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let secured = Secured::start(&["127.0.0.1"], &[]).await;
     secured.create().await;
     for i in 0..3 {
@@ -99,10 +97,8 @@ async fn any_member_serves_any_keyspace_over_tls() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_certificate_without_the_right_names_is_the_named_cause() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let secured = Secured::start(&["somewhere.else"], &[]).await;
     let keeper = secured.create().await;
     orders(&secured.client(keeper)).kv().put("k", "v").await.expect("no other member is needed");
@@ -112,10 +108,8 @@ async fn a_certificate_without_the_right_names_is_the_named_cause() {
 
 /// The user in a client's certificate stays with the member that verified the certificate.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_user_that_only_a_certificate_names_is_told_where_to_go() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let secured = Secured::start(&["127.0.0.1"], &["--client-cert-auth", "--bcrypt-cost=4"]).await;
     let keeper = secured.create().await;
     let root = secured.client(0);

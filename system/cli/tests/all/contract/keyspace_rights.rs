@@ -83,10 +83,8 @@ fn unknown<T: std::fmt::Debug>(result: Result<T, Status>, name: &str) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_tenant_knows_its_own_keyspaces_only() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(FLAGS).await;
     let root = with_root(&cluster.client().await).await;
     // One copy each, so that most members have to pass the calls on.
@@ -126,10 +124,8 @@ async fn a_tenant_knows_its_own_keyspaces_only() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_permission_concerns_the_keyspace_in_the_metadata() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(FLAGS).await;
     let root = with_root(&cluster.client().await).await;
     create(&root, "orders", KeyspaceSettings::default()).await;
@@ -174,10 +170,8 @@ async fn a_permission_concerns_the_keyspace_in_the_metadata() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn open_streams_end_when_the_rights_in_their_keyspace_change() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(FLAGS).await;
     let client = cluster.client().await;
     create(&client, "orders", KeyspaceSettings::default()).await;
@@ -218,10 +212,8 @@ async fn open_streams_end_when_the_rights_in_their_keyspace_change() {
 
 /// A member that keeps a keyspace alone serves it without the others, but not for ever to users that may have been revoked.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_without_a_majority_stops_serving_users_that_may_be_gone() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(FLAGS).await;
     let root = with_root(&cluster.client().await).await;
     let settings = KeyspaceSettings { replicas: 1, ..KeyspaceSettings::default() };
@@ -253,10 +245,8 @@ async fn a_member_without_a_majority_stops_serving_users_that_may_be_gone() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn metrics_name_the_keyspace() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     let settings = KeyspaceSettings { max_keys: 1, ..KeyspaceSettings::default() };

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use crate::commands::common::quorate;
 use crate::support::http::send;
-use crate::support::{Cluster, Code, Kind, eventually};
+use crate::support::{Cluster, Code, eventually};
 
 /// How long two members may take to elect a leader.
 pub const PATIENCE: Duration = Duration::from_secs(30);
@@ -46,10 +46,8 @@ pub fn refused<T: std::fmt::Debug>(answer: Result<T, Error>, code: Code, words: 
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn each_keyspace_has_its_own_keys_revisions_leases_and_watchers() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     let orders = create(&client, "orders", KeyspaceSettings::default()).await;
@@ -82,10 +80,8 @@ async fn each_keyspace_has_its_own_keys_revisions_leases_and_watchers() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn limits_name_the_keyspace_the_value_and_the_way_out() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = client_of(&cluster);
     let settings = KeyspaceSettings {
@@ -143,10 +139,8 @@ async fn limits_name_the_keyspace_the_value_and_the_way_out() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_full_keyspace_takes_a_transaction_that_deletes_as_many_keys_as_it_puts() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let settings = KeyspaceSettings { max_keys: 1, ..KeyspaceSettings::default() };
     let small = create(&client_of(&cluster), "small", settings).await;
@@ -166,10 +160,8 @@ async fn a_full_keyspace_takes_a_transaction_that_deletes_as_many_keys_as_it_put
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_keyspace_survives_killed_members() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     let orders = create(&client, "orders", KeyspaceSettings::default()).await;
@@ -190,10 +182,8 @@ async fn a_keyspace_survives_killed_members() {
 
 /// The member that takes the call has no connection to the one that keeps the keyspace, so it has sent nothing.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_write_that_cannot_be_passed_on_was_not_applied() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     let settings = KeyspaceSettings { replicas: 1, ..KeyspaceSettings::default() };
@@ -222,10 +212,8 @@ async fn a_write_that_cannot_be_passed_on_was_not_applied() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn any_member_serves_a_keyspace_that_another_one_keeps() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     let settings = KeyspaceSettings { replicas: 1, ..KeyspaceSettings::default() };

@@ -9,7 +9,7 @@ use std::process::Stdio;
 use std::time::Duration;
 use tonic::Code;
 
-use crate::support::{Cluster, Kind, eventually};
+use crate::support::{Cluster, eventually};
 
 /// A world that needs more time and memory than the laboratory has.
 const ENDLESS: &str = "server/9/1 keep= chaos=3600000ms clients=100";
@@ -38,10 +38,8 @@ fn runs(pid: &str) -> bool {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn bad_input_is_refused_and_a_cancelled_call_kills_its_child() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let mut laboratory = LaboratoryClient::new(cluster.client().await.channel());
     let long = "1 ".repeat(5000);

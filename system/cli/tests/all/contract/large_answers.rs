@@ -113,11 +113,9 @@ async fn fill(client: &Client, prefix: &str, count: usize, bytes: usize) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn ranges_that_nobody_reads_cost_little_and_keep_nobody_out() {
     // Etcd has no bound.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     const READERS: usize = 32;
     const VALUES: usize = 16;
     let cluster = Cluster::single(&["--quota-backend-bytes", "-1"]).await;
@@ -203,11 +201,9 @@ async fn change_everything(client: &Client) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_slow_reader_gets_every_byte_as_it_was() {
     // How etcd holds an answer is its own affair; it is not slow enough to tell.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&["--quota-backend-bytes", "-1"]).await;
     let (url, client) = (cluster.endpoint(0).to_owned(), cluster.client().await);
     let before = variety(&client).await;

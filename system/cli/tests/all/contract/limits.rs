@@ -150,10 +150,8 @@ async fn c34_an_answer_may_be_larger_than_any_request() {
 
 /// Not one of etcd's behaviours: it bounds a key by the request only. See docs/etcd-differences.md.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_key_longer_than_the_engine_can_hold_is_refused() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     const LIMIT: usize = 32_000;
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;

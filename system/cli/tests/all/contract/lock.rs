@@ -251,11 +251,9 @@ async fn c61_a_member_without_a_quorum_gives_no_lock() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn those_who_wait_in_line_are_woken_by_what_they_wait_for() {
     // Etcd does not tell.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     const WAITERS: usize = 6;
     let cluster = Cluster::single(&[]).await;
     let client = Client::patient(cluster.endpoint(0), IN_LINE);

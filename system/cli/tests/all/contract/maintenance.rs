@@ -104,10 +104,8 @@ async fn c67_leadership_moves_to_voters_and_stays_where_it_is() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c67_status_tells_of_a_disk_that_hangs() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let directory = tempfile::tempdir().unwrap();
     let told = directory.path().join("disk");
     let flags = ["--exit-with-parent", "--chaos-disk", told.to_str().unwrap()];

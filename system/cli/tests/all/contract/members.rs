@@ -50,11 +50,9 @@ async fn member(client: &Client, id: u64) -> Option<Member> {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_member_that_is_added_as_a_learner_catches_up_votes_and_is_removed() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let client = cluster.client().await;
     for i in 0..50 {
@@ -124,11 +122,9 @@ async fn c66_a_member_that_is_added_as_a_learner_catches_up_votes_and_is_removed
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_leader_removes_itself_and_the_others_go_on() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let leader = cluster.leader().await;
     let id = id_of(&cluster, leader).await;
@@ -157,11 +153,9 @@ async fn c66_a_leader_removes_itself_and_the_others_go_on() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_dead_member_is_replaced_while_clients_write() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let follower = cluster.follower().await;
     let dead = id_of(&cluster, follower).await;
@@ -212,11 +206,9 @@ async fn c66_a_dead_member_is_replaced_while_clients_write() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_learner_answers_little_and_a_strict_cluster_refuses_to_lose_its_quorum() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&["--auto-promote-learners=false"]).await;
     let client = cluster.client().await;
     client.write("k", "v").await;
@@ -267,11 +259,9 @@ async fn c66_a_learner_answers_little_and_a_strict_cluster_refuses_to_lose_its_q
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_new_voter_says_that_it_is_ready_when_it_votes() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     for i in 0..64 {
@@ -287,11 +277,9 @@ async fn c66_a_new_voter_says_that_it_is_ready_when_it_votes() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c66_a_member_that_moved_serves_at_its_new_address_and_the_list_follows_the_operator() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let moved = cluster.follower().await;
     let id = id_of(&cluster, moved).await;
@@ -315,11 +303,9 @@ async fn c66_a_member_that_moved_serves_at_its_new_address_and_the_list_follows_
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_refuses_the_data_directory_of_another_one() {
     // Etcd starts, and two members vote as one.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     cluster.kill(0);
     cluster.kill(1);
@@ -343,11 +329,9 @@ async fn a_member_refuses_the_data_directory_of_another_one() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_that_was_removed_and_added_again_is_told_how_to_join() {
     // Etcd: see the head of this file.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let gone = cluster.follower().await;
     let id = id_of(&cluster, gone).await;

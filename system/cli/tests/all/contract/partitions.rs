@@ -10,7 +10,7 @@ use super::placement::{client_of, run};
 use crate::redis::client::{LISTEN, Redis, request};
 use crate::support::api::{MemberAddRequest, MemberRemoveRequest};
 use crate::support::ports::free_ports;
-use crate::support::{Client, Cluster, Kind, eventually, http};
+use crate::support::{Client, Cluster, eventually, http};
 use rustix::process::Signal;
 
 /// How long keys may take to move while the machine is busy.
@@ -68,10 +68,8 @@ async fn id_of(cluster: &Cluster, name: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn keys_outlive_all_their_first_members() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[LISTEN, DATABASES]).await;
     run(&cluster, "keyspace create carts --kind eventual").await.ok();
     let mut databases = [0, 1].map(|database| connect(&cluster, database));
@@ -124,10 +122,8 @@ async fn keys_outlive_all_their_first_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn pipelines_and_reads_of_several_keys_span_members() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[LISTEN, DATABASES]).await;
     run(&cluster, "keyspace create carts --kind eventual --replicas 2 --write 2 --read 1")
         .await
@@ -149,10 +145,8 @@ async fn pipelines_and_reads_of_several_keys_span_members() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn refused_writes_are_told_and_counted() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[LISTEN, DATABASES]).await;
     run(&cluster, "keyspace create carts --kind eventual --conflicts sum --max-keys 2").await.ok();
     let mut redis = connect(&cluster, 0);
@@ -166,10 +160,8 @@ async fn refused_writes_are_told_and_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_stopped_member_with_an_eventual_keyspace_gives_its_strong_keys() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&[LISTEN]).await;
     assert_eq!(connect(&cluster, 0).ask("SET a 1"), "OK");
     cluster.kill(0);
@@ -180,10 +172,8 @@ async fn a_stopped_member_with_an_eventual_keyspace_gives_its_strong_keys() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_without_a_majority_takes_writes_unless_it_must_doubt_its_users() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     run(&cluster, "keyspace create carts --kind eventual --write 1 --read 1").await.ok();
     let put = async |cluster: &Cluster| {
@@ -225,10 +215,8 @@ async fn a_member_without_a_majority_takes_writes_unless_it_must_doubt_its_users
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn serial_keys_count_towards_the_limit_at_once() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     run(&cluster, "keyspace create carts --kind eventual --max-keys 2").await.ok();
     let data = super::data_eventual::carts(&cluster, 0).serial();

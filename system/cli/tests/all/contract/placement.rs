@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use crate::commands::common::{Done, quorate};
 use crate::support::api::{MemberAddRequest, MemberRemoveRequest};
 use crate::support::ports::free_ports;
-use crate::support::{Cluster, Kind, eventually};
+use crate::support::{Cluster, eventually};
 
 /// How long keyspaces may take to move while the machine is busy.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -65,10 +65,8 @@ fn write_keys(client: Client, stop: Arc<AtomicBool>) -> JoinHandle<Vec<String>> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn keyspaces_follow_their_members_while_clients_write() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::spawn(&free_ports(6), &mut |i| vec![format!("--zone=z{}", i + 1)]);
     cluster.until_ready().await.expect("it starts");
     let client = client_of(&cluster);
@@ -132,10 +130,8 @@ async fn keyspaces_follow_their_members_while_clients_write() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn an_operator_learns_why_keyspaces_are_where_they_are() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     create(&client, "orders", 3).await;
@@ -171,10 +167,8 @@ async fn an_operator_learns_why_keyspaces_are_where_they_are() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_running_member_is_not_removed_while_keyspaces_need_it() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     create(&client, "single", 1).await;
@@ -187,10 +181,8 @@ async fn a_running_member_is_not_removed_while_keyspaces_need_it() {
 
 /// A new keyspace waits for a founder that is down. Without this member it could never be used.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_member_for_which_a_new_keyspace_waits_is_not_removed() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     let victim = cluster.follower().await;
@@ -234,10 +226,8 @@ async fn a_member_for_which_a_new_keyspace_waits_is_not_removed() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_keyspace_that_leaves_a_member_and_comes_back_is_served_there() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::three(&[]).await;
     let client = client_of(&cluster);
     create(&client, "single", 1).await;

@@ -129,10 +129,8 @@ async fn scanned_in_pages(cluster: &Cluster) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn keys_move_between_shards_while_clients_use_them() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = with_shards(3, &[]).await;
     let o = cluster.client().await.with_keyspace("o");
     transactions_span_all_shards(&o).await;
@@ -200,10 +198,8 @@ async fn keys_move_between_shards_while_clients_use_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn the_locks_of_a_dead_coordinator_end_and_its_writes_are_not_applied() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = with_shards(8, &[]).await;
     let member_of = |shard: &quorate_client::native::ShardInfo| {
         shard.replicas[0].name[1..].parse::<usize>().unwrap() - 1
@@ -238,10 +234,8 @@ async fn the_locks_of_a_dead_coordinator_end_and_its_writes_are_not_applied() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn rights_and_limits_hold_in_all_shards() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = with_shards(2, FLAGS).await;
     run(&cluster, "keyspace alter o --max-keys 3").await.ok();
     run(&cluster, "keyspace create plain").await.ok();

@@ -74,11 +74,9 @@ fn identities(authority: &Authority) -> Vec<Identity> {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn members_with_certificates_of_their_own_form_a_cluster() {
     // Etcd asks that a certificate fits the address that a connection comes from.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let directory = here();
     let authority = Authority::new(directory.path(), "peers");
     let own = identities(&authority);
@@ -103,11 +101,9 @@ async fn members_with_certificates_of_their_own_form_a_cluster() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_certificate_speaks_only_for_its_own_member() {
     // Etcd asks that a certificate fits the address that a connection comes from.
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let directory = here();
     let authority = Authority::new(directory.path(), "peers");
     let own = identities(&authority);

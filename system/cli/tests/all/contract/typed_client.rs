@@ -40,10 +40,8 @@ fn get(endpoints: &[&str], arguments: &str) -> (Option<i32>, String, String) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn typed_and_adaptive_calls_work_at_real_members() {
-    if support::Kind::current() == support::Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     create(&cluster, 3).await;
     let endpoints = [0, 1, 2].map(|member| cluster.endpoint(member).to_owned());

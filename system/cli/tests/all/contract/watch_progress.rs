@@ -42,10 +42,8 @@ async fn c50_an_interval_below_100_ms_is_raised_to_it() {
 
 /// A client may read at the revision that it was told last, to compare what it has with what is stored. Kubernetes does.
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c50_idle_watchers_are_told_the_newest_revision_when_what_they_know_is_compacted() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     let mut revision = client.write("k", "v").await;

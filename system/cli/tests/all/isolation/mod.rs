@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_client::Client;
 use quorate_client::native::{KeyspaceCreateRequest, KeyspaceSettings};
 
-use crate::support::{Cluster, Kind};
+use crate::support::Cluster;
 
 const OK: &str = "ok";
 const ABORTED: &str = "aborted";
@@ -102,10 +102,8 @@ fn found(pairs: impl Iterator<Item = String>) -> String {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn quorate_shows_no_anomaly_with_or_without_shards() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let client = Client::with_endpoints([cluster.endpoint(0)]).unwrap();
     let settings = Some(KeyspaceSettings { shards: quorate::SHARDS, ..Default::default() });

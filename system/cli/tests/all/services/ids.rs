@@ -10,14 +10,12 @@ use tokio::sync::watch;
 
 use crate::commands::common::quorate;
 use crate::redis::client::{LISTEN, Redis};
+use crate::support::Cluster;
 use crate::support::http::post;
-use crate::support::{Cluster, Kind};
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn every_interface_returns_ids_of_the_chosen_layout() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[LISTEN]).await;
     let endpoint = cluster.endpoint(0);
     let id = |line: &str| quorate(Path::new("."), &format!("id {line} --endpoints {endpoint}"));
@@ -69,10 +67,8 @@ async fn take(client: Client, total: watch::Sender<u64>) -> Vec<IdRange> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_billion_ids_differ_while_members_are_killed_and_worker_numbers_change_hands() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let clients =
         [0, 1, 2].map(|member| Client::with_endpoints([cluster.endpoint(member)]).unwrap());

@@ -9,7 +9,7 @@ use super::shell::Shell;
 use super::streams::{event, options, soon, subscription};
 use crate::support::api::MemberAddRequest;
 use crate::support::ports::free_ports;
-use crate::support::{Cluster, Code, Kind};
+use crate::support::{Cluster, Code};
 
 /// Makes a Data call in a session, and returns the next token.
 async fn resume(cluster: &Cluster, member: usize, token: &str) -> Result<String, Status> {
@@ -54,10 +54,8 @@ async fn cluster_id(cluster: &Cluster) -> u64 {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn every_restore_begins_a_new_history() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&["--strict-reconfig-check=false"]).await;
     let mut shell = Shell::of(&cluster);
     let endpoints: Vec<_> = shell.endpoints.iter().map(String::as_str).collect();

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 
 use super::shell::Shell;
 use crate::commands::common::until;
-use crate::support::{Cluster, Kind};
+use crate::support::Cluster;
 
 /// Long enough that no lease ends on a busy machine.
 const TTL: Duration = Duration::from_secs(60);
@@ -100,10 +100,8 @@ fn until_keys(shell: &Shell, prefix: &str, count: usize) {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_semaphore_is_fair_and_fences_its_holders() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let (shell, queue) = (Shell::of(&cluster), "/quorate/semaphore/s/queue/");
     shell.run("lock guard slot/ --by /quorate/semaphore/s/0").ok();

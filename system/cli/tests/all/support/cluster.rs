@@ -1,7 +1,7 @@
 //! Starts servers: one that most tests share, or one to three that belong to a single test.
 //!
 //! By default the servers are the `quorate` binary that cargo built for this test. With
-//! `QUORATE_CONTRACT_SERVER=etcd` and `QUORATE_ETCD_BIN=/path/to/etcd` they are real etcd, started
+//! `--features against-etcd` and `QUORATE_ETCD_BIN=/path/to/etcd` they are real etcd, started
 //! with the very same flags: the tests are about the wire, and a test that real etcd fails is a
 //! wrong test.
 
@@ -43,13 +43,7 @@ pub enum Kind {
 impl Kind {
     /// Which server this run is about.
     pub fn current() -> Kind {
-        match std::env::var("QUORATE_CONTRACT_SERVER").as_deref() {
-            Err(_) | Ok("quorate") => Kind::Quorate,
-            Ok("etcd") => Kind::Etcd,
-            Ok(other) => {
-                panic!("QUORATE_CONTRACT_SERVER is {other:?}, expected \"quorate\" or \"etcd\"")
-            }
-        }
+        if cfg!(feature = "against-etcd") { Kind::Etcd } else { Kind::Quorate }
     }
 
     /// The server's binary.

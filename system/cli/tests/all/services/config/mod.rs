@@ -17,7 +17,7 @@ use super::shell::Shell;
 use crate::contract::auth::{add_role, add_user, allow, as_user, grant_role, with_root};
 use crate::support::client::CALL_LIMIT;
 use crate::support::http::post;
-use crate::support::{Client, Cluster, Code, Kind};
+use crate::support::{Client, Cluster, Code};
 
 const SCHEMA: &str = r#"{"required": ["PORT"], "properties": {"PORT": {"type": "integer", "minimum": 1024}, "TOKEN": {"pattern": "[0-9]$"}}}"#;
 
@@ -48,10 +48,8 @@ fn json_of(shell: &Shell, line: &str) -> Value {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn keys_are_changed_validated_staged_and_rolled_back() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let shell = Shell::of(&cluster);
     let config = |line: &str| shell.run(&format!("config {line}"));
@@ -115,10 +113,8 @@ async fn keys_are_changed_validated_staged_and_rolled_back() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn rights_hold_in_another_keyspace_and_the_audit_log_has_no_secret() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let logs = tempfile::tempdir().unwrap();
     let audit = logs.path().join("audit.log");
     let cluster =
@@ -200,10 +196,8 @@ async fn count_up(client: quorate_client::Client, goal: u64) -> Vec<u64> {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn concurrent_changes_are_atomic_while_the_leader_dies() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::three(&[]).await;
     let (shell, leader) = (Shell::of(&cluster), cluster.leader().await);
     shell.run("config set --app web A=1 B=1").ok();

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 
 use crate::commands::common::until;
 use crate::services::shell::Shell;
-use crate::support::{Cluster, Kind};
+use crate::support::Cluster;
 
 /// Reports its start and its signals. It ends by itself after two minutes, in case the test is killed.
 const SERVER: &str = r#"
@@ -25,10 +25,8 @@ fn events(log: &str) -> Vec<&str> {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_program_is_restarted_by_its_changes_and_outlives_the_cluster() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let mut cluster = Cluster::single(&[]).await;
     let shell = Shell::of(&cluster);
     shell.write("server", SERVER);
@@ -73,10 +71,8 @@ async fn a_program_is_restarted_by_its_changes_and_outlives_the_cluster() {
 }
 
 #[tokio::test]
+#[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn files_are_private_replaced_and_removed() {
-    if Kind::current() == Kind::Etcd {
-        return;
-    }
     let cluster = Cluster::single(&[]).await;
     let shell = Shell::of(&cluster);
     shell.write("server", SERVER);
