@@ -70,6 +70,7 @@ pub struct Call {
 }
 
 /// A gRPC call or a Redis command, by the name that its record shows.
+#[derive(Clone)]
 pub(crate) struct NamedCall {
     pub name: Cow<'static, str>,
     pub user: Option<Bytes>,
@@ -217,7 +218,7 @@ impl Audit {
         code: tonic::Code,
     ) {
         let notes = Arc::new(Mutex::new(Notes::in_keyspace(keyspace)));
-        let (call, outcome) = (call, Some((code.into(), false)));
+        let (call, outcome) = (call.clone(), Some((code.into(), false)));
         drop(OpenCall { audit: self, host, call, notes, outcome, is_done: false });
     }
 

@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! cargo test -p quorate --test all contract::
-//! QUORATE_CONTRACT_SERVER=etcd QUORATE_ETCD_BIN=/path/to/etcd cargo test -p quorate --test all contract::
+//! QUORATE_ETCD_BIN=/path/to/etcd cargo test -p quorate --features against-etcd --test all contract::
 //! ```
 //!
 //! The second line is how the tests themselves are tested: where real etcd disagrees, the test is
