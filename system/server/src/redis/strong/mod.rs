@@ -176,7 +176,7 @@ impl<'a> Job<'a> {
             check_size(bytes.max(draft.size()))?;
             replies.push(output.split().freeze());
         }
-        let revision = draft.commit(self.service, &view, self.user).await?;
+        let revision = draft.commit(self.service, &view, self.user.map(Login::user)).await?;
         Ok(revision.map(|revision| RedisExecuteResponse {
             replies,
             revision,
