@@ -198,3 +198,13 @@ fn warn_of_ignored_flags(identified: &Identified, own: &MemberInfo, flag_members
         );
     }
 }
+
+/// The error for a directory that has taken part in a cluster and has no label.
+pub fn lost_label(directory: &std::path::Path) -> String {
+    format!(
+        "{} is missing, although the directory's list of peers says that it took part in a cluster: \
+         put the file back; if it is lost, {}",
+        directory.join("meta").display(),
+        quorate_storage::WITHOUT_ITS_DATA
+    )
+}

@@ -8,7 +8,7 @@ use crate::core::{Core, LinkContext, Shared};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
-use crate::identify::{Contents, Identified, identify};
+use crate::identify::{Contents, Identified, identify, lost_label};
 use crate::inbox::Inbox;
 use crate::log_end::LogEnd;
 use crate::log_writer;
@@ -23,13 +23,12 @@ use quorate_node::{Config, GroupId, Node, Strong};
 use quorate_raft::{Membership, Restored};
 use quorate_storage::engine::{Limits, Resources};
 use quorate_storage::{
-    DataDir, DataDirError, Disk, Log, LogOptions, Meta, Recovered, WITHOUT_ITS_DATA,
-    random_incarnation, restore_groups,
+    DataDir, DataDirError, Disk, Log, LogOptions, Meta, Recovered, random_incarnation,
+    restore_groups,
 };
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
-use std::path::Path;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -228,14 +227,6 @@ fn open_groups<D: Disk>(
     };
     opened.groups = states.into_iter().map(restored).collect();
     Ok(())
-}
-
-fn lost_label(directory: &Path) -> String {
-    format!(
-        "{} is missing, although the directory's list of peers says that it took part in a cluster: \
-         put the file back; if it is lost, {WITHOUT_ITS_DATA}",
-        directory.join("meta").display()
-    )
 }
 
 /// Builds the shared state of an opened member, and starts its threads.

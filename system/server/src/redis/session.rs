@@ -14,7 +14,6 @@ use crate::service::Service;
 use bytes::{Bytes, BytesMut};
 use quorate_causal::Access;
 use quorate_host::SharedSession;
-use quorate_host::eventual::time_of_day;
 use quorate_resp::errors::{
     DISCARD_WITHOUT_MULTI, EXEC_WITHOUT_MULTI, HELLO_WITHOUT_AUTH, NOT_AUTHENTICATED,
 };
@@ -393,12 +392,7 @@ impl Session {
                 server::cluster(&self.redis, &self.client, &command, &mut reply);
             }
             Command::ReadOnly | Command::ReadWrite | Command::Unwatch => reply.ok(),
-            Command::Time => {
-                let now = time_of_day();
-                reply.array(2);
-                reply.bulk(now.as_secs().to_string());
-                reply.bulk(now.subsec_micros().to_string());
-            }
+            Command::Time => server::time(&mut reply),
             Command::NextId(count) => server::next_ids(self.service(), count, &mut reply).await,
             Command::Session(arguments) => self.continue_session(&arguments, &mut reply).await,
             Command::Wait { .. } => match self.open() {

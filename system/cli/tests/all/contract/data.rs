@@ -11,7 +11,7 @@ use quorate_client::native::{
 };
 use quorate_client::{Client, Data, Error, Options, WriteError};
 
-use crate::support::{Cluster, Code, Kind, shared_endpoint, text};
+use crate::support::{Cluster, Code, shared_endpoint, text};
 
 /// The longest that a test waits for changes.
 const LIMIT: Duration = Duration::from_secs(30);

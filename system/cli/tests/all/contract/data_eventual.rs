@@ -13,7 +13,7 @@ use quorate_client::native::{
 use quorate_client::{Client, Credentials, Data, Error, Options, WriteError};
 
 use crate::contract::auth::{FLAGS, add_role, add_user, allow, grant_role, with_root};
-use crate::support::{Cluster, Code, Kind, text};
+use crate::support::{Cluster, Code, text};
 
 /// The longest that a test waits.
 const LIMIT: Duration = Duration::from_secs(30);

@@ -10,7 +10,7 @@ use quorate_client::typed::{
 };
 
 use super::data_eventual::create;
-use crate::support::{self, Cluster};
+use crate::support::Cluster;
 
 const LIMIT: Duration = Duration::from_secs(30);
 

@@ -179,8 +179,7 @@ fn a_session_is_told_when_the_name_of_its_keyspace_stands_for_another_one() {
     at(1, "keyspace create revisions").ok();
     at(1, "put mine 1 --keyspace revisions --session revisions").ok();
     run("node cut n3").ok();
-    for (name, kind) in kinds.map(|kind| (kind, kind)).into_iter().chain([("revisions", "strong")])
-    {
+    for (name, kind) in kinds.into_iter().zip(kinds).chain([("revisions", "strong")]) {
         succeeds("the keyspace is deleted", || at(1, &format!("keyspace delete {name} --force")));
         at(1, &format!("keyspace create {name} --kind {kind}")).ok();
     }
