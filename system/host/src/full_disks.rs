@@ -49,15 +49,16 @@ impl Host {
         disks.has_reports.store(true, Ordering::Relaxed);
     }
 
-    /// Checks that the members of this strong keyspace have space for further data.
+    /// Checks that the members of this strong keyspace have space for further data. The default keyspace always
+    /// passes: its NOSPACE alarm refuses its writes, until an operator disarms it.
     ///
     /// # Errors
     /// [`Failure::Full`], which names the member.
     pub fn check_disks(&self) -> Result<(), Failure> {
         self.member.services.full_disks.check(|member| {
             let (id, catalogue) = (self.group().0, self.catalogue());
-            id == 0
-                || catalogue.keyspaces().get(id).is_some_and(|it| it.members.contains(&member.0))
+            id != 0
+                && catalogue.keyspaces().get(id).is_some_and(|it| it.members.contains(&member.0))
         })
     }
 }
