@@ -61,7 +61,5 @@ fn node_locks_and_elects() {
 #[test]
 #[ignore = "needs Node"]
 fn node_logs_in() {
-    if program().is_some() {
-        passes(&Cluster::with_tokens(), &["auth"]);
-    }
+    passes(&Cluster::with_tokens(), &["auth"]);
 }
