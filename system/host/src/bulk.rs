@@ -32,7 +32,8 @@ pub enum Job {
     ChunksDone { to: NodeId },
     /// Install a received snapshot chunk.
     Install { meta: SnapshotMeta, after: Bytes, next: Bytes, data: Bytes, done: bool },
-    /// The group is closed: release everything.
+    /// The group is closed: release everything, and then let the apply thread close its state. The directory is removed after that, so no
+    /// received snapshot may still be written to it.
     Close,
 }
 
@@ -107,6 +108,7 @@ impl<D: Disk> BulkThread<D> {
                 Job::Close => {
                     pins.retain(|(id, _), _| *id != group.id);
                     incoming.remove(&group.id);
+                    group.apply.close(group.id);
                     Ok(())
                 }
             };

@@ -193,7 +193,6 @@ impl CatalogueThread {
     fn close_state(&self, id: GroupId) {
         if let Some(group) = self.member.groups.remove(id) {
             group.closed.send_replace(true);
-            group.apply.close(id);
             self.member.stopping.bulk.push(group, bulk::Job::Close);
         } else {
             // The state of a leaderless keyspace is closed before its journal is removed.
