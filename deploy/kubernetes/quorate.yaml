@@ -82,7 +82,7 @@ spec:
           imagePullPolicy: IfNotPresent
           # What begins with --initial- founds the cluster; members that have data ignore it. After the first start set
           # --initial-cluster-state=existing, so that a pod with an empty volume joins. To add a member, see
-          # docs/deployment.md.
+          # docs/operate/deploy.md.
           args:
             - serve
             - --name=$(POD_NAME)

@@ -9,7 +9,7 @@
 //! | `state-machine-safety` | an index is committed with one entry, for ever | paper 5.4.3, `StateMachineSafety` |
 //! | `configuration-safety` | any two quorums of consecutive configurations overlap | paper 6, diss. 4.3 |
 //! | `committed-on-quorum` | a committed entry stays on the disks of a majority | paper 5.3, diss. 10.2.1 |
-//! | `monotone` | term and commit index never go back while a process runs | docs/traps.md 23, 24 |
+//! | `monotone` | term and commit index never go back while a process runs | docs/internals/traps.md 23, 24 |
 //!
 //! The second half of leader completeness is the step of its proof that most bugs break first. A member votes only for
 //! a candidate whose log is at least as complete as its own (paper 5.4.1). So for a member that lacks a committed

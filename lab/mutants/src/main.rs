@@ -39,7 +39,9 @@ mod hunt {
         let budget = Budget { schedules, worlds };
         let mut found = Vec::new();
         if let Some(id) = ids.iter().find(|id| mutants::find(**id).is_none()) {
-            eprintln!("no mutant has number {id}: docs/mutants.md says how they are numbered");
+            eprintln!(
+                "no mutant has number {id}: docs/internals/mutants.md says how they are numbered"
+            );
             return ExitCode::FAILURE;
         }
         // Any other mutant has no stories and simulations. It breaks a law, which the tests of its crate check.

@@ -187,7 +187,7 @@ impl Machine for Node {
                 world.count("acts of leaders");
                 let payload = world.load.commands.encode(Command::new(OpId::default(), action), 0);
                 // A host proposes what its leader wants only after a delay. By then another member may lead, or the
-                // same one in a later term (docs/traps.md B7).
+                // same one in a later term (docs/internals/traps.md B7).
                 let number = world.load.store_leader_command(group, payload);
                 if world.peace.is_none() && world.dice.below(3) == 0 {
                     return world.load.delay_leader_command(node, number);

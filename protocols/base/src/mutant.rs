@@ -1,7 +1,7 @@
 //! Known bugs of other systems behind a compile-time switch, to test that the test tools find them.
 //!
 //! A *mutant* is one line of a crate's table ([`mutants!`](crate::mutants)): a number, a name, the trap that it reproduces (by its
-//! number in docs/traps.md; a B marks a class of bugs), a description of the bug, and the property
+//! number in docs/internals/traps.md; a B marks a class of bugs), a description of the bug, and the property
 //! that it breaks. The code uses it like this:
 //!
 //! ```text

@@ -7,7 +7,7 @@
 //!   compute its id. It asks the running members and finds itself by its addresses ([`find`]).
 //! - *Its data directory is empty*: the lost directory may have held a vote or a copy of an entry
 //!   that counts in some quorum. So the member waits for [`answers_needed`] answers before it
-//!   votes: then every quorum has another member that remembers (docs/traps.md B29).
+//!   votes: then every quorum has another member that remembers (docs/internals/traps.md B29).
 
 use quorate_base::{NodeId, mutant};
 use quorate_raft::Membership;

@@ -2,7 +2,7 @@
 //!
 //! References are to the extended paper (Ongaro and Ousterhout, "In Search of an Understandable
 //! Consensus Algorithm") and to Ongaro's dissertation ("diss."). "Trap 21" is number 21 in
-//! docs/traps.md, a bug that other systems shipped; the story `t21_…` in `scripts/` tests it.
+//! docs/internals/traps.md, a bug that other systems shipped; the story `t21_…` in `scripts/` tests it.
 //!
 //! # The promise
 //!

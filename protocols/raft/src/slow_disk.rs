@@ -1,4 +1,4 @@
-//! Slow-disk detection: a leader whose own disk hangs hands over (gray failure, docs/traps.md B21).
+//! Slow-disk detection: a leader whose own disk hangs hands over (gray failure, docs/internals/traps.md B21).
 //!
 //! Such a leader looks healthy to the others: it sends heartbeats, followers store its appends, and
 //! the commit index moves without its own copy. But it does not deliver entries that its own disk

@@ -54,7 +54,7 @@ pub enum Action {
     #[allow(missing_docs)]
     LeaseGrant { id: i64, ttl: i64 },
     /// Ends a lease and deletes its keys. If `term` is set, the command only has an effect when the
-    /// log entry has the same term, so a deposed leader cannot expire leases (docs/traps.md B7).
+    /// log entry has the same term, so a deposed leader cannot expire leases (docs/internals/traps.md B7).
     #[allow(missing_docs)]
     LeaseRevoke { id: i64, term: Option<u64> },
     /// Stores the remaining seconds of leases, if the log entry has the term `term`.

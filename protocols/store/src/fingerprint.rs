@@ -12,7 +12,7 @@
 //!
 //! # What it detects
 //!
-//! If one member applies a command differently (docs/traps.md B14), the next comparison shows it.
+//! If one member applies a command differently (docs/internals/traps.md B14), the next comparison shows it.
 //! If a record on the disk changes below the engine's checksums, the total only differs after the
 //! record is overwritten. But a member can detect this damage alone, by computing the total again
 //! from the stored records ([`View::is_sound`]). Old versions are not included: [`View::hash_kv`]

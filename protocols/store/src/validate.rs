@@ -8,7 +8,7 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// The longest key that can be written, in bytes (differs from etcd: see docs/etcd-differences.md).
+/// The longest key that can be written, in bytes (differs from etcd: see docs/reference/etcd-differences.md).
 ///
 /// The engine's own keys have at most 65,535 bytes, and history keys encode a zero byte as two
 /// bytes. The limit also leaves room for the other parts of a history key.

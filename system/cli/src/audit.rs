@@ -1,7 +1,7 @@
 //! `quorate audit verify`: checks whether an audit log is complete and unchanged.
 //!
 //! The command only reads files. The chain of hashes in a log protects its records; the logs of other members, given
-//! with `--against`, show whether the end is missing. See docs/audit.md.
+//! with `--against`, show whether the end is missing. See docs/operate/secure.md.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -95,7 +95,7 @@ pub fn all_serializable(request: &pb::TxnRequest) -> bool {
         }
     }
     // Without any range no serializable read was asked for (differs from etcd: see
-    // docs/etcd-differences.md).
+    // docs/reference/etcd-differences.md).
     ranges > 0
 }
 

@@ -3,7 +3,7 @@
 //! Before any message counts, both sides know the other's cluster, member id and *incarnation* (the id of its data
 //! directory). The acceptor writes a peer's incarnation to disk before it accepts the peer. If a member returns with an
 //! empty directory, every quorum that it was part of recognizes that, and the member cannot vote a second time
-//! (docs/traps.md B29).
+//! (docs/internals/traps.md B29).
 
 use crate::binary::{Malformed, Read, finish, get_bool, get_bytes, get_text, get_u8, get_u64};
 use crate::binary::{put_bytes, put_u64};

@@ -1,4 +1,4 @@
-//! Which engine lies under the state of a keyspace? The trial behind docs/decisions/0001-state-engine.md.
+//! Which engine lies under the state of a keyspace? The trial behind docs/internals/decisions/0001-state-engine.md.
 //!
 //! `bakeoff cuts <engine|all> <directory> [cuts]` is pass or fail: crash images torn after the last
 //! sync. `bakeoff measure <engine> <directory>` prints the numbers. The directory must lie on the

@@ -341,8 +341,8 @@ pub const ENDED: &str = "Cancelled: no answer";
 const ADMINISTRATOR: &str = "(the administrator)";
 
 /// Replaces the code of an error. In etcd, locks and elections call the store internally, and its errors arrive with
-/// their text and the code Unknown. Ours have the code that belongs to the text (docs/etcd-differences.md), so only the
-/// text is compared.
+/// their text and the code Unknown. Ours have the code that belongs to the text (docs/reference/etcd-differences.md),
+/// so only the text is compared.
 fn any_code(status: Status) -> Status {
     if status.message().starts_with("etcdserver: ") {
         Status::new(Code::Unknown, status.message())

@@ -220,7 +220,7 @@ impl Source {
             6 => self.key(),
             _ => Bytes::from_static(b"z"),
         };
-        // The permission for an empty range differs by intention (docs/etcd-differences.md).
+        // The permission for an empty range differs by intention (docs/reference/etcd-differences.md).
         if self.style.auth && end != "\0" && end <= *key { Bytes::new() } else { end }
     }
 

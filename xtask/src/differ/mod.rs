@@ -26,8 +26,8 @@
 //! * **Shrinking.** A difference is replayed with fewer and simpler requests until nothing can be removed, and printed
 //!   as lines similar to etcdctl commands.
 //!
-//! Intended differences are documented in `docs/etcd-differences.md`. Some of them are ignored when responses are
-//! compared ([`play`]: the caller is checked first, and the key of a waiting request under authentication). The
+//! Intended differences are documented in `docs/reference/etcd-differences.md`. Some of them are ignored when responses
+//! are compared ([`play`]: the caller is checked first, and the key of a waiting request under authentication). The
 //! generator avoids the others: keys beyond 32,000 bytes, a put and a delete of one key in sibling transactions and
 //! puts into a deleted tail ([`siblings`]), unknown relations of a comparison and empty ranges with users
 //! ([`generate`]), ties in sorts of more keys than Go's sort keeps stable, and permissions of one role that begin with
@@ -126,7 +126,7 @@ async fn compare(arguments: &Arguments, etcd: &std::path::Path) -> Result<(), Bo
         return Ok(());
     }
     Err(format!(
-        "{} differences; each is fixed, or stands in docs/etcd-differences.md",
+        "{} differences; each is fixed, or stands in docs/reference/etcd-differences.md",
         found.len()
     )
     .into())

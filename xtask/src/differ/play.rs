@@ -285,7 +285,7 @@ impl Pair {
     }
 
     /// Removes the key of a cancelled request where etcd leaves it: etcd deletes the key without the caller's token,
-    /// which fails with authentication (docs/etcd-differences.md).
+    /// which fails with authentication (docs/reference/etcd-differences.md).
     async fn leave_for(&mut self, place: Option<&[u8]>) {
         let Some(key) = place else { return };
         let begun = Instant::now();
@@ -396,9 +396,9 @@ impl Pair {
     }
 }
 
-/// Whether two errors differ as documented in docs/etcd-differences.md. Our server checks the caller before it checks
-/// whether the request is valid, has any effect, or is blocked by an alarm. And etcd ends an unauthorised observer
-/// without an error.
+/// Whether two errors differ as documented in docs/reference/etcd-differences.md. Our server checks the caller before
+/// it checks whether the request is valid, has any effect, or is blocked by an alarm. And etcd ends an unauthorised
+/// observer without an error.
 fn is_meant(op: &Op, etcd: &Answer, quorate: &Answer) -> bool {
     let senseless = ["InvalidArgument", "OutOfRange", "Unimplemented"];
     // Errors about alarms, two errors without a code, and a request without a token, which may ask etcd for the user

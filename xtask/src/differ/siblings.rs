@@ -1,8 +1,8 @@
 //! Detects transactions whose nested transactions put and delete the same key.
 //!
 //! etcd refuses such sibling transactions in one order and not in the other, and our server refuses both
-//! (docs/etcd-differences.md). So they are not sent, and neither are transactions that put a key into the tail that
-//! they delete.
+//! (docs/reference/etcd-differences.md). So they are not sent, and neither are transactions that put a key into the
+//! tail that they delete.
 
 use bytes::Bytes;
 use quorate_wire::etcd::etcdserverpb::request_op::Request;

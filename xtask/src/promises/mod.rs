@@ -93,7 +93,7 @@ pub fn run(arguments: &Arguments) -> Result<()> {
     match findings.len() {
         0 => Ok(()),
         count => Err(format!(
-            "broken promises: {count}; docs/decisions/0009-promises.md says what to do"
+            "broken promises: {count}; docs/internals/decisions/0009-promises.md says what to do"
         )
         .into()),
     }

@@ -9,14 +9,14 @@
 //! | `committed-immutable` | an index is committed with one term, for ever | paper 5.4.3 |
 //! | `committed-on-quorum` | a committed entry survives a power failure on a majority | paper 5.3, diss. 10.2.1 |
 //! | `state-machine-safety` | all members apply the same entry at an index, and reach the same state | paper 5.4.3, `StateMachineSafety` |
-//! | `fingerprints-agree` | the fingerprints that members compare are equal at every index, and match the state | docs/traps.md B14 |
-//! | `state-ordering` | base <= applied <= committed <= last, base <= synced state | docs/traps.md B28 |
-//! | `monotone` | term, commit and applied never go back while a process runs | docs/traps.md 23, 24 |
-//! | `synced-writes-survive` | synced writes exist after a crash | docs/traps.md B16 |
-//! | `recovery-after-any-crash` | the shipped recovery always succeeds | docs/traps.md B17 |
+//! | `fingerprints-agree` | the fingerprints that members compare are equal at every index, and match the state | docs/internals/traps.md B14 |
+//! | `state-ordering` | base <= applied <= committed <= last, base <= synced state | docs/internals/traps.md B28 |
+//! | `monotone` | term, commit and applied never go back while a process runs | docs/internals/traps.md 23, 24 |
+//! | `synced-writes-survive` | synced writes exist after a crash | docs/internals/traps.md B16 |
+//! | `recovery-after-any-crash` | the shipped recovery always succeeds | docs/internals/traps.md B17 |
 //! | `configuration-safety` | every two quorums of consecutive configurations overlap, and a leader has a quorum of its own configuration | paper 6, diss. 4.3 |
-//! | `voters-hold-the-log` | a member that becomes a voter holds nine tenths of the log | diss. 4.2.1, docs/traps.md 48 |
-//! | `removed-stay-out` | a removed member is not elected, added again or restarted | docs/traps.md 49 |
+//! | `voters-hold-the-log` | a member that becomes a voter holds nine tenths of the log | diss. 4.2.1, docs/internals/traps.md 48 |
+//! | `removed-stay-out` | a removed member is not elected, added again or restarted | docs/internals/traps.md 49 |
 //! | `liveness` | without faults there is a leader, clients finish, members agree | paper 5.6 |
 //!
 //! The answers to clients are checked in [`store_model`], against a naive model that applies the committed log.

@@ -5,7 +5,7 @@
 //!
 //! | property | meaning | source |
 //! |---|---|---|
-//! | `operation-applied-once` | copies of an operation have no effect after the first | docs/traps.md B5 |
+//! | `operation-applied-once` | copies of an operation have no effect after the first | docs/internals/traps.md B5 |
 //! | `same-answer-everywhere` | revision and success of an entry are those of the model, on each member | B14 |
 //! | `read-of-a-real-state` | a read at revision R returns the model's state at R | B1, B3 |
 //! | `acknowledged-writes-are-seen` | a linearizable read is no older than any write acknowledged before | B1, B2 |

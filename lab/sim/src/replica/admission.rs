@@ -3,7 +3,7 @@
 //! From the first message on, each member remembers the incarnation of the data directory of every other member
 //! (`system/host/src/peers/known_peers.rs`). A member that starts with an empty directory waits for answers from `n - q + 1`
 //! others (`admit.rs`). It stays down for good when one of them remembers it, since it may have granted a vote or
-//! acknowledged an entry that it has forgotten (docs/traps.md B29).
+//! acknowledged an entry that it has forgotten (docs/internals/traps.md B29).
 
 use super::Replica;
 use super::machine::{App, Machine};

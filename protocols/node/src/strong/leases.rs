@@ -2,7 +2,7 @@
 //!
 //! Every member mirrors the existing leases, so that a new leader can start its clock at once. The
 //! leader's clock ([`Lessor`]) decides when a lease has expired and proposes its revoke with the
-//! leader's term. A revoke by a deposed leader has no effect (docs/traps.md B7).
+//! leader's term. A revoke by a deposed leader has no effect (docs/internals/traps.md B7).
 
 use crate::message::{Ask, LeaseChange};
 use quorate_base::Instant;

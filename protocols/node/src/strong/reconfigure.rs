@@ -6,7 +6,7 @@
 //!
 //! - A member that is not in the table is removed.
 //! - A new member first becomes a *learner*, even if it shall vote, and a voter when it has caught
-//!   up: no majority waits for a member that still copies the log (docs/traps.md 48).
+//!   up: no majority waits for a member that still copies the log (docs/internals/traps.md 48).
 //! - If none of the desired voters has caught up, the current voters stay: a group without voters
 //!   could never commit anything again.
 //! - With `promotes_learners`, a learner that has caught up is promoted by a command of its own, so

@@ -4,14 +4,14 @@ use std::fmt::Write;
 
 use quorate_resp::{Absent, table};
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/redis-commands.md");
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/redis-commands.md");
 
 const START: &str = "# Redis commands
 
 Quorate understands these commands of Redis 7. `cargo test -p quorate-resp` compares this page with \
 the table in `system/resp/src/table`; `UPDATE_GOLDENFILES=1` rewrites it.
 
-Transactions and `MSETNX` need a [strong database](redis.md#strong-databases). `SETNX` and `SET` with `NX` need one too, or [serial keys](redis.md#serial-keys).
+Transactions and `MSETNX` need a [strong database](../coming-from/redis.md#strong-databases). `SETNX` and `SET` with `NX` need one too, or [serial keys](../coming-from/redis.md#serial-keys).
 ";
 
 const GROUPS: [(&str, &str); 8] = [
@@ -57,6 +57,9 @@ fn the_documentation_lists_the_commands_of_the_table() {
         std::fs::write(PATH, &expected).expect("a writable file");
     }
     let found = std::fs::read_to_string(PATH).expect("the page exists");
-    assert!(found == expected, "docs/redis-commands.md is old: run with UPDATE_GOLDENFILES=1");
+    assert!(
+        found == expected,
+        "docs/reference/redis-commands.md is old: run with UPDATE_GOLDENFILES=1"
+    );
     assert!(table::commands().all(|spec| GROUPS.iter().any(|(group, _)| *group == spec.group())));
 }

@@ -2,7 +2,7 @@
 //!
 //! The response to `Lock` names a key that exists for as long as the lock is held. The key's create revision is the
 //! *fencing token*: it grows from holder to holder, so that a guarded resource can refuse an earlier holder. The
-//! metadata of the response has the token ready for use, as `quorate-fence: NAME:TOKEN` (see `docs/fencing.md`). A
+//! metadata of the response has the token ready for use, as `quorate-fence: NAME:TOKEN` (see `docs/build/locks.md`). A
 //! client that does not read metadata reads the key.
 
 use crate::access::{fence, leader_watch};

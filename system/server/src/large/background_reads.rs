@@ -7,7 +7,7 @@
 //! run here.
 //!
 //! A thread of low priority may hold a lock that others need, above all that of a memtable, while it reads a
-//! leaf. With the load of docs/benchmarks.md the slowest puts were no slower for that, even at the lowest
+//! leaf. With the load of docs/reference/benchmarks.md the slowest puts were no slower for that, even at the lowest
 //! priority.
 
 use std::sync::mpsc::{Receiver, Sender, channel};

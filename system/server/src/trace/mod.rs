@@ -9,7 +9,7 @@
 //! own sends to the collector ([`export`]). A slow or missing collector loses spans but delays no call.
 //!
 //! The messages of `opentelemetry.proto` are in [`proto`], without the OpenTelemetry libraries: see
-//! docs/decisions/0002-traces-without-a-library.md.
+//! docs/internals/decisions/0002-traces-without-a-library.md.
 
 mod context;
 mod export;

@@ -12,7 +12,7 @@
 //! manifest is the sync. Files that no manifest lists are never read, so partly written ones do no harm. Another thread
 //! merges tables. If merges are behind, flushed tables may go to a second list (`overflow.rs`). The tables, their manifest
 //! and their merges are those of the `lsm-tree` crate. This module has its own memtable and views, for reasons that
-//! docs/decisions/0001-state-engine.md measures:
+//! docs/internals/decisions/0001-state-engine.md measures:
 //!
 //! - reads and writes of `lsm-tree` share a lock that a flush holds during several fsyncs; here they do not take it;
 //! - a snapshot of `lsm-tree` that is held for long keeps every later memtable in memory; a view keeps only the

@@ -1,6 +1,6 @@
 //! Behaviours 44 and 64 on streams that are older than the newest word on their callers: opened before
 //! authentication was turned on, with a token that has ended since, by a user that is gone or has
-//! another password. Where Quorate is stricter than etcd is listed in docs/etcd-differences.md.
+//! another password. Where Quorate is stricter than etcd is listed in docs/reference/etcd-differences.md.
 
 use std::time::Duration;
 

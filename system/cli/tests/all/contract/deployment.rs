@@ -136,7 +136,7 @@ async fn the_probes_are_answered_and_the_hook_before_a_stop_moves_the_leader() {
     panic!("it did not end within the time that the manifest gives: {}", cluster.log(leader));
 }
 
-/// docs/deployment.md, "Scaling up": all pods get the new list, and the old ones are restarted for it.
+/// docs/operate/deploy.md, "Scaling up": all pods get the new list, and the old ones are restarted for it.
 #[tokio::test]
 #[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_stateful_set_of_three_becomes_one_of_four() {

@@ -148,7 +148,7 @@ async fn c34_an_answer_may_be_larger_than_any_request() {
     assert!(answer.kvs.iter().all(|kv| kv.value.len() == MIB));
 }
 
-/// Not one of etcd's behaviours: it bounds a key by the request only. See docs/etcd-differences.md.
+/// Not one of etcd's behaviours: it bounds a key by the request only. See docs/reference/etcd-differences.md.
 #[tokio::test]
 #[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn a_key_longer_than_the_engine_can_hold_is_refused() {
@@ -203,7 +203,7 @@ fn slow() -> TxnRequest {
 }
 
 /// etcd 3.7 means ResourceExhausted and sends Unknown, because it maps to the client's error by
-/// mistake; its Go client looks at the text and restores the code. See docs/etcd-differences.md.
+/// mistake; its Go client looks at the text and restores the code. See docs/reference/etcd-differences.md.
 fn too_many_code() -> Code {
     match Kind::current() {
         Kind::Etcd => Code::Unknown,

@@ -236,7 +236,7 @@ async fn the_health_service_says_serving() {
     assert_eq!(health.check(unknown).await.unwrap_err().code(), Code::NotFound);
 }
 
-/// etcd has no reflection service; ours lists etcd's services. See docs/etcd-differences.md.
+/// etcd has no reflection service; ours lists etcd's services. See docs/reference/etcd-differences.md.
 #[tokio::test]
 async fn the_reflection_service_lists_the_services() {
     let client = shared().await;

@@ -137,7 +137,7 @@ async fn calls_are_counted_by_method_and_code() {
     let refused = format!(r#"grpc_server_handled_total{{grpc_code="InvalidArgument",{put}}}"#);
     assert_eq!(grown(&refused), 1.0);
     assert_eq!(grown(&format!("grpc_server_msg_received_total{{{put}}}")), 2.0);
-    // Etcd counts a refusal as a message that was sent; see docs/etcd-differences.md.
+    // Etcd counts a refusal as a message that was sent; see docs/reference/etcd-differences.md.
     let sent = if Kind::current() == Kind::Etcd { 2.0 } else { 1.0 };
     assert_eq!(grown(&format!("grpc_server_msg_sent_total{{{put}}}")), sent);
     assert_eq!(grown(&format!("grpc_server_handling_seconds_count{{{put}}}")), 2.0);

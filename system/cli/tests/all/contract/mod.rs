@@ -1,7 +1,7 @@
 //! The etcd contract, behaviour by behaviour, against a real process.
 //!
 //! Each test is named after one numbered behaviour of the etcd v3 API that clients lean on (`c04_…`
-//! is number 4 of the checklist in docs/etcd-differences.md), starts or shares a real server, and
+//! is number 4 of the checklist in docs/reference/etcd-differences.md), starts or shares a real server, and
 //! speaks gRPC to it with the generated client and nothing in between. The same tests judge two
 //! servers:
 //!
@@ -12,7 +12,7 @@
 //!
 //! The second line is how the tests themselves are tested: where real etcd disagrees, the test is
 //! wrong, unless the difference is meant, and then it is listed with its reason in
-//! docs/etcd-differences.md and the test names what each server does.
+//! docs/reference/etcd-differences.md and the test names what each server does.
 //!
 //! No test waits for a fixed time to let something happen: it polls with a limit, or asks for
 //! something else that must be answered later than what it is looking for.

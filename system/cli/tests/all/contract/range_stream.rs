@@ -82,7 +82,7 @@ async fn c12_the_pieces_together_are_the_range() {
 #[tokio::test]
 #[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn c12_a_sort_target_sorts_the_whole_answer() {
-    // Etcd sorts each piece by itself, and leaves pairs out: see docs/etcd-differences.md.
+    // Etcd sorts each piece by itself, and leaves pairs out: see docs/reference/etcd-differences.md.
     let cluster = Cluster::single(&[]).await;
     let client = cluster.client().await;
     // The first keys are the youngest, and there is more than fits into a piece.

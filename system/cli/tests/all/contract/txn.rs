@@ -251,7 +251,7 @@ async fn c29_a_read_only_transaction_is_serializable_only_if_every_range_is() {
     let mixed = txn([value_is("c29", "v")], [own().op()], [get("c29").op()]);
     assert!(unanswered(&client, mixed).await);
     if Kind::current() == Kind::Quorate {
-        // A transaction of compares alone may be stale in etcd; see docs/etcd-differences.md.
+        // A transaction of compares alone may be stale in etcd; see docs/reference/etcd-differences.md.
         assert!(unanswered(&client, txn([value_is("c29", "v")], [], [])).await);
     }
 }
