@@ -14,6 +14,8 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::services::shell::Shell;
+use crate::support::api::AlarmType;
+use crate::support::api::alarm_request::AlarmAction;
 use crate::support::http::look;
 use crate::support::*;
 
@@ -235,4 +237,24 @@ async fn a_rolling_upgrade_fails_no_request_and_one_member_may_go_back() {
     let (done, failures) = clients.finish().await;
     println!("{done} operations during the upgrade from level {oldest}");
     assert!(failures.is_empty(), "of {done} operations {} failed: {failures:#?}", failures.len());
+}
+#[tokio::test]
+#[ignore = "needs QUORATE_OLD_BIN, the program of a release"]
+async fn deletions_of_services_wait_for_space_while_a_member_of_a_release_runs() {
+    let old = PathBuf::from(std::env::var_os("QUORATE_OLD_BIN").expect("QUORATE_OLD_BIN is set"));
+    let mut cluster = Cluster::start_with(&old, 3, &[]).await;
+    Shell::of(&cluster).run("config set A=1").ok();
+    cluster.client().await.alarm(AlarmAction::Activate, 1, AlarmType::Nospace).await.unwrap();
+    for member in 0..cluster.size() {
+        stop_gently(&mut cluster, member).await;
+        cluster.set_program(member, &Kind::Quorate.program());
+        cluster.restart(member).await;
+        let is_last = member + 1 == cluster.size();
+        if is_last {
+            until_level(&cluster, 0, u64::from(quorate_host::LEVEL)).await;
+        }
+        let (path, body) = ("/quorate.v1.Config/Delete", r#"{"app": "default"}"#);
+        let answer = http::post(cluster.endpoint(0), path, body).await;
+        assert_eq!(answer.status, if is_last { 200 } else { 429 }, "{answer:?}");
+    }
 }

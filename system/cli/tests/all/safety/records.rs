@@ -12,7 +12,7 @@ use crate::services::shell::Shell;
 use crate::services::streams::{options, soon, subscription};
 use crate::support::api::alarm_request::AlarmAction;
 use crate::support::api::compare::{CompareResult, CompareTarget, TargetUnion};
-use crate::support::api::{AlarmType, Compare, DeleteRangeRequest, RangeRequest};
+use crate::support::api::{AlarmType, Compare, DeleteRangeRequest, PutRequest, RangeRequest};
 use crate::support::watching::shown;
 use crate::support::*;
 
@@ -203,6 +203,16 @@ async fn a_record_gives_its_writer_no_rights_of_others() {
     team.write(&key, &text(&team.read(&key).await.unwrap().value).replace("false", "true")).await;
     consul_ok(&cluster, "team:pw", &format!("PUT session/destroy/{id}"), "").await;
     assert_eq!(consul_ok(&cluster, "root:rootpw", "GET kv/other?raw", "").await.body, "kept");
+
+    // The end of a session does not delete a key that somebody else has attached to its lease.
+    let timed = r#"{"Checks": [], "TTL": "1h"}"#;
+    let created = consul_ok(&cluster, "team:pw", "PUT session/create", timed).await.json();
+    let records = root.range(prefix("/quorate/consul/")).await.unwrap().kvs;
+    let lease = records.iter().map(|it| it.lease).find(|it| *it != 0).expect("it has a lease");
+    root.put(PutRequest { lease, ..put("attached", "1") }).await.unwrap();
+    let destroy = format!("PUT session/destroy/{}", created["ID"].as_str().unwrap());
+    consul_ok(&cluster, "team:pw", &destroy, "").await;
+    assert!(root.read("attached").await.is_some());
 
     shell.run("--user team:pw service register plain --ttl 1h").ok();
     shell.run("--user root:rootpw service register own -- true").ok();

@@ -1,6 +1,7 @@
 //! Everything that a caller has opened ends with its login, and nothing else ends a login.
 
 use quorate_client::etcd::calls::Rpc;
+use rustix::process::Signal;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -197,6 +198,45 @@ async fn everything_that_is_open_ends_with_its_login() {
     sender.send(AuthRoleAddRequest { name: "late".to_owned() }).await.unwrap();
     drop(sender);
     call.await.unwrap().expect("the login lasts");
+}
+
+#[tokio::test]
+async fn a_backup_ends_with_its_login() {
+    let cluster = Cluster::single(FLAGS).await;
+    let client = cluster.client().await;
+    let root = with_root(&client).await;
+    add_user(&root, "admin", "pw").await;
+    grant_role(&root, "admin", "root").await;
+    // More than the buffers between the member and the client hold.
+    for key in 0..16 {
+        root.write(&key.to_string(), &"x".repeat(1 << 20)).await;
+    }
+    let admin = as_user(&client, "admin", "pw").await;
+    let mut backup = admin.maintenance().snapshot(SnapshotRequest {}).await.unwrap().into_inner();
+    backup.message().await.expect("the backup begins");
+    root.auth().user_delete(AuthUserDeleteRequest { name: "admin".to_owned() }).await.unwrap();
+    let mut last = backup.message().await;
+    while matches!(last, Ok(Some(_))) {
+        last = backup.message().await;
+    }
+    refused(last, Code::Unauthenticated, "etcdserver: invalid auth token");
+}
+
+#[tokio::test]
+async fn a_transaction_begins_while_the_member_cannot_judge_rights() {
+    let flags = [FLAGS[0], LISTEN, "--redis-db=0=default", "--users-max-age=5s"];
+    let cluster = Cluster::three(&flags).await;
+    with_root(&cluster.client().await).await;
+    let [mut redis, mut other] = [0, 0].map(|member| Redis::connect(&cluster, member));
+    assert_eq!([redis.ask("AUTH root rootpw"), other.ask("AUTH root rootpw")], ["OK", "OK"]);
+    (1..3).for_each(|member| cluster.signal(member, Signal::STOP));
+    let is_unsure = async || other.ask("PING").starts_with("-TRYAGAIN");
+    eventually("the users are outdated", LIMIT, is_unsure).await;
+    assert_eq!(redis.ask("MULTI"), "OK");
+    (1..3).for_each(|member| cluster.signal(member, Signal::CONT));
+    eventually("the users are confirmed", LIMIT, async || other.ask("GET a") == "null").await;
+    let replies = ["SET a 1", "DISCARD", "EXISTS a"].map(|line| redis.ask(line));
+    assert_eq!(replies, ["QUEUED", "OK", "0"]);
 }
 
 #[tokio::test]
