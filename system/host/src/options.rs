@@ -3,6 +3,7 @@
 use quorate_base::NodeId;
 use quorate_node::{Config, GroupId};
 use quorate_raft as raft;
+use quorate_storage::LogOptions;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -72,6 +73,29 @@ pub struct HostOptions {
     pub unsafe_no_fsync: bool,
     /// The control file that delays the syncs of the log; for experiments.
     pub chaos_disk: Option<PathBuf>,
+}
+
+/// The options of a host that have defaults. Begin with the default and change fields: later releases add more.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct HostExtensions {
+    /// The size of new files of the log, from 4 KiB to below 4 GiB.
+    pub log_segment_bytes: u64,
+}
+
+impl Default for HostExtensions {
+    fn default() -> HostExtensions {
+        HostExtensions { log_segment_bytes: LogOptions::new(0).segment_bytes }
+    }
+}
+
+impl HostExtensions {
+    /// The options of the log of the directory with this incarnation. With small files, the log keeps as much as with the usual ones.
+    pub(crate) fn log(&self, incarnation: u64, must_exist: bool) -> LogOptions {
+        let sized = LogOptions::with_segments(incarnation, self.log_segment_bytes);
+        let retain_bytes = sized.retain_bytes.max(LogOptions::new(incarnation).retain_bytes);
+        LogOptions { must_exist, retain_bytes, ..sized }
+    }
 }
 
 /// FNV-1a: the same result in every release, which is all that an id needs.

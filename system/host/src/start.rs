@@ -1,4 +1,4 @@
-//! Starts a member: opens its data directory, log and state, and starts its threads.
+//! Starts a member: builds what its threads share, and starts them.
 
 use crate::apply::{self, ApplyQueue, Services};
 use crate::bulk::BulkThread;
@@ -8,45 +8,26 @@ use crate::core::{Core, LinkContext, Shared};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
-use crate::identify::{Contents, Identified, identify, lost_label};
 use crate::inbox::Inbox;
 use crate::log_end::LogEnd;
 use crate::log_writer;
+use crate::open::{Opened, open};
 use crate::options::{find_member, group_config, node_config};
 use crate::peer_set::PeerSet;
 use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
 use crate::slow::SlowLog;
-use crate::{Descriptors, Host, HostOptions, Member, MemberInfo, RELEASE, Stopping, replicas};
+use crate::{Host, HostExtensions, HostOptions, Member, MemberInfo, Stopping, replicas};
 use quorate_base::Dice;
 use quorate_node::catalogue::votes_after;
 use quorate_node::{Config, GroupId, Node, Strong};
 use quorate_raft::{Membership, Restored};
-use quorate_storage::engine::{Limits, Resources};
-use quorate_storage::{
-    DataDir, DataDirError, Disk, Log, LogOptions, Meta, Recovered, random_incarnation,
-    restore_groups,
-};
+use quorate_storage::{DataDir, Disk, Log, random_incarnation};
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use tokio::sync::{mpsc, oneshot};
-
-/// An opened and checked data directory.
-struct Opened<D: Disk> {
-    directory: DataDir,
-    known: Arc<KnownPeers>,
-    incarnation: u64,
-    log: Log<D>,
-    log_end: LogEnd,
-    /// All groups; group 0 is the first one.
-    groups: Vec<(GroupId, OpenState, Restored)>,
-    /// The leaderless keyspaces.
-    journals: replicas::Journals,
-    resources: Resources,
-}
 
 /// Starts a member. Returns when its data is open and its threads run; it may have no connection to its peers yet. Call it
 /// from a thread that may block.
@@ -55,18 +36,29 @@ struct Opened<D: Disk> {
 /// One sentence for the operator: the directory is in use, damaged, or belongs to another cluster, or this member took
 /// part in the cluster with another directory.
 pub fn start(options: HostOptions) -> Result<Host, String> {
+    start_with(options, &HostExtensions::default())
+}
+
+/// Like [`start`], with more options.
+///
+/// # Errors
+/// Those of [`start`].
+pub fn start_with(options: HostOptions, more: &HostExtensions) -> Result<Host, String> {
     if options.unsafe_no_fsync {
         tracing::warn!("the log is not synced: acknowledged writes can be lost");
-        start_on(options, crate::unsynced::Unsynced)
+        start_on(options, more, crate::unsynced::Unsynced)
     } else if let Some(control_file) = options.chaos_disk.clone() {
-        start_on(options, move |disk| crate::delayed::Delayed::new(disk, control_file.clone()))
+        start_on(options, more, move |disk| {
+            crate::delayed::Delayed::new(disk, control_file.clone())
+        })
     } else {
-        start_on(options, |disk| disk)
+        start_on(options, more, |disk| disk)
     }
 }
 
 fn start_on<D: Disk>(
     mut options: HostOptions,
+    more: &HostExtensions,
     wrap: impl Fn(quorate_storage::RealDisk) -> D,
 ) -> Result<Host, String> {
     let draft = crate::offline::draft_of(&options.data_dir).filter(|draft| draft.exists());
@@ -77,7 +69,7 @@ fn start_on<D: Disk>(
         ));
     }
     let own = find_member(&options.name, &options.members)?;
-    let (opened, identified) = open(&options, &own, wrap)?;
+    let (opened, identified) = open(&options, more, &own, wrap)?;
     let identity = Identity {
         cluster: identified.cluster,
         id: identified.me.id,
@@ -93,140 +85,6 @@ fn start_on<D: Disk>(
         if joins { peers::members_in_flags(&options.name, &flags) } else { Vec::new() };
     let listeners = std::mem::take(&mut options.peer_listeners);
     run(options, opened, identity, listeners, flag_peers)
-}
-
-fn open<D: Disk>(
-    options: &HostOptions,
-    own: &MemberInfo,
-    wrap: impl Fn(quorate_storage::RealDisk) -> D,
-) -> Result<(Opened<D>, Identified), String> {
-    let say = |error: &dyn std::fmt::Display| error.to_string();
-    let directory = DataDir::open(&options.data_dir).map_err(|e| say(&e))?;
-    if let Some(mode) = directory.permissions_too_open() {
-        tracing::warn!("others may read the data directory (mode {mode:o}): chmod 700 it");
-    }
-    let label = directory.meta().map_err(|e| say(&e))?;
-    let known = Arc::new(KnownPeers::open(directory.path()).map_err(|e| say(&e))?);
-    if label.is_none() {
-        // Without a label nothing in the log was ever acknowledged, unless the label was lost.
-        if known.joined() {
-            return Err(lost_label(directory.path()));
-        }
-        directory.discard_unlabelled_log().map_err(|e| say(&e))?;
-    }
-    let resources =
-        Resources::in_locked_directory(Limits::small(), Descriptors::of_process().tables);
-    let state = match &label {
-        Some(_) => Some(OpenState::open(&directory.state_path(), &resources)?),
-        None => None,
-    };
-    let nobody = Arc::default();
-    let table = state.as_ref().map_or(&nobody, |state| state.applier.members());
-    let config = state.as_ref().and_then(|state| state.applier.config().clone());
-    let config = config.and_then(Membership::decode);
-    let applied = state.as_ref().map_or(0, |state| state.applier.applied().0);
-    let identified = identify(
-        options,
-        own,
-        &Contents {
-            directory: &directory,
-            known: &known,
-            label: label.as_ref(),
-            table,
-            config: config.as_ref(),
-            applied,
-        },
-    )?;
-    let disk = wrap(directory.log_disk().map_err(|e| say(&e))?);
-    let (log, recovered, incarnation) =
-        open_log(&directory, disk, label.as_ref(), own, &identified)?;
-    let log_end = LogEnd::open(directory.path(), incarnation, &log)?;
-    let state = match state {
-        Some(state) => state,
-        None => OpenState::open(&directory.state_path(), &resources)?,
-    };
-    let mut opened = Opened {
-        directory,
-        known,
-        incarnation,
-        log,
-        log_end,
-        groups: Vec::new(),
-        journals: BTreeMap::new(),
-        resources,
-    };
-    open_groups(&mut opened, state, &recovered, &identified.founders)?;
-    Ok((opened, identified))
-}
-
-/// Opens the log, and labels the directory if its label is missing or old. Returns the incarnation of the directory, too.
-fn open_log<D: Disk>(
-    directory: &DataDir,
-    disk: D,
-    label: Option<&Meta>,
-    own: &MemberInfo,
-    identified: &Identified,
-) -> Result<(Log<D>, Recovered, u64), String> {
-    let say = |error: &dyn std::fmt::Display| error.to_string();
-    let incarnation = match label {
-        Some(label) => label.incarnation,
-        None => random_incarnation().map_err(|e| say(&e))?,
-    };
-    let log_options = LogOptions { must_exist: label.is_some(), ..LogOptions::new(incarnation) };
-    let (log, recovered) = Log::open(disk, log_options).map_err(|e| say(&e))?;
-    let newest = Meta {
-        cluster_id: identified.cluster,
-        member_id: identified.me.id.0,
-        name: own.name.clone(),
-        created_by: label.map_or(RELEASE, |label| &label.created_by).to_owned(),
-        incarnation,
-    };
-    if label != Some(&newest) {
-        directory.store_meta(&newest).map_err(|e| say(&e))?;
-    }
-    Ok((log, recovered, incarnation))
-}
-
-/// Opens the states of all groups that the log has, and restores their logs. The data of a group without a log was being removed, or never used.
-fn open_groups<D: Disk>(
-    opened: &mut Opened<D>,
-    catalogue: OpenState,
-    recovered: &Recovered,
-    founders: &Membership,
-) -> Result<(), String> {
-    let (directory, say) = (&opened.directory, |error: DataDirError| error.to_string());
-    for group in directory.groups().map_err(say)? {
-        if group != 0 && !recovered.groups.contains_key(&group) {
-            directory.remove_group(group).map_err(say)?;
-        }
-    }
-    let mut states = BTreeMap::from([(0, catalogue)]);
-    opened.journals = replicas::read_journals(&opened.log, recovered)?;
-    let is_strong = |id: &u64| *id != 0 && !opened.journals.contains_key(&GroupId(*id));
-    for id in recovered.groups.keys().copied().filter(is_strong) {
-        let path = directory.create_group(id).map_err(say)?;
-        states.insert(id, OpenState::open(&path, &opened.resources)?);
-    }
-    // The log itself says who founded the other groups.
-    let nobody = Membership::default();
-    let durable = states
-        .iter()
-        .map(|(id, state)| (*id, state.durable(if *id == 0 { founders } else { &nobody })));
-    let mut restored = restore_groups(&mut opened.log, recovered, durable.collect())?;
-    let first = &restored[&0];
-    tracing::info!(
-        term = first.term,
-        last_index = first.last_index,
-        applied = first.applied,
-        replay = first.entries.len(),
-        keyspaces = restored.len(),
-        "the data directory is open"
-    );
-    let restored = |(id, state)| {
-        (GroupId(id), state, restored.remove(&id).expect("every group was asked for"))
-    };
-    opened.groups = states.into_iter().map(restored).collect();
-    Ok(())
 }
 
 /// Builds the shared state of an opened member, and starts its threads.

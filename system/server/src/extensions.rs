@@ -1,6 +1,7 @@
 //! The options of a member that have defaults.
 
 use crate::{ConsulOptions, DiscoveryOptions, LocalCluster};
+use quorate_host::HostExtensions;
 use quorate_store::MemberPlaceChange;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -29,6 +30,8 @@ pub struct Extensions {
     pub dashboard: bool,
     /// The local cluster whose members `quorate.v1.Faults` may break.
     pub local_cluster: Option<LocalCluster>,
+    /// The options of the log and of what else the host runs.
+    pub host: HostExtensions,
 }
 
 impl Default for Extensions {
@@ -44,6 +47,7 @@ impl Default for Extensions {
             laboratory: None,
             dashboard: true,
             local_cluster: None,
+            host: HostExtensions::default(),
         }
     }
 }

@@ -24,7 +24,7 @@ use crate::service::{Limits, Service};
 use crate::services::Services;
 use crate::tls_settings;
 use crate::trace::Tracer;
-use quorate_host::{Host, HostOptions, PeerTls};
+use quorate_host::{Host, HostExtensions, HostOptions, PeerTls};
 use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
@@ -89,7 +89,7 @@ pub fn run_with(
         config.edge.client_tls.as_ref().map(tls_settings::listening).transpose()?.map(Arc::new);
     let host = runtime.block_on(async {
         tokio::select! {
-            host = start_host(host_options(&config, peers, peer_tls)) => host.map(Some),
+            host = start_host(host_options(&config, peers, peer_tls), extensions.host.clone()) => host.map(Some),
             error = answer_probes(&clients, tls.clone(), config.edge.handshake_timeout) => {
                 let Err(error) = error;
                 Err(format!("cannot answer probes: {error}"))
@@ -141,9 +141,9 @@ pub fn run_with(
 
 /// Starts the host on a thread of its own. A new member waits for its peers for as long as it takes, and `stop` must
 /// end that wait.
-async fn start_host(options: HostOptions) -> Result<Host, String> {
+async fn start_host(options: HostOptions, more: HostExtensions) -> Result<Host, String> {
     let (sender, started) = tokio::sync::oneshot::channel();
-    let start = move || drop(sender.send(quorate_host::start(options)));
+    let start = move || drop(sender.send(quorate_host::start_with(options, &more)));
     let thread = std::thread::Builder::new().name("start".into()).spawn(start);
     thread.map_err(|error| error.to_string())?;
     started.await.unwrap_or_else(|_| Err("the starting thread ended".to_owned()))

@@ -26,6 +26,7 @@ pub fn of(settings: &Settings) -> Result<Extensions, FlagError> {
     // This path names the running binary even after an upgrade has replaced its file.
     all.laboratory = all.dashboard.then(|| "/proc/self/exe".into());
     all.local_cluster = super::local::of(settings);
+    all.host.log_segment_bytes = settings.count("log-segment-bytes");
     Ok(all)
 }
 
@@ -74,6 +75,7 @@ mod tests {
     #[test]
     fn the_age_of_users_must_leave_time_for_a_confirmation() {
         assert_eq!(with("").unwrap().users_max_age, Extensions::default().users_max_age);
+        assert_eq!(with("").unwrap().host, Extensions::default().host);
         assert!(with("--users-max-age 0").unwrap().users_max_age.is_zero());
         assert!(with("--users-max-age 1s").unwrap_err().0.contains("at least 5s"));
     }

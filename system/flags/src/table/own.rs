@@ -105,6 +105,12 @@ pub const FLAGS: &[Flag] = &[
         "Bytes of answers above 256 KiB that may be in memory at once; further ones wait.",
     ),
     works(
+        "log-segment-bytes",
+        "67108864",
+        Count(1 << 20, 1 << 30),
+        "Size of new files of the log. A member fills two with zeros at its first start, so that later syncs are quick.",
+    ),
+    works(
         "users-max-age",
         "10s",
         Duration,

@@ -84,6 +84,7 @@ impl Cluster {
                 .arg(directory.join(&place.name))
                 .args(["--listen-client-urls", &url, "--advertise-client-urls", &url])
                 .args(["--listen-peer-urls", &place.peer])
+                .envs([crate::support::SMALL_SEGMENTS])
                 .args(["--initial-advertise-peer-urls", &place.peer])
                 .args(["--initial-cluster", &initial, "--initial-cluster-token", token])
                 .stdin(Stdio::null())

@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use crate::support::SMALL_SEGMENTS;
+
 /// No wait is longer. The machine may be busy with something else.
 const LIMIT: Duration = Duration::from_secs(90);
 
@@ -51,6 +53,7 @@ pub fn command(directory: &Path, line: &str) -> Command {
             command.env_remove(name);
         }
     }
+    command.envs([SMALL_SEGMENTS]);
     command
 }
 

@@ -92,7 +92,8 @@ impl Drop for Keeper {
 /// A member with data on a file system of its own, well and serving. `sparse` says how its log is
 /// copied there: `never` keeps the room prepared for it.
 async fn on_small_disk(sparse: &str, flags: &[&str]) -> (Story, Keeper) {
-    let mut story = Story::begin_with(flags).await;
+    // The size of the disk is chosen for segments of the default size.
+    let mut story = Story::begin_with(&[flags, &["--log-segment-bytes=67108864"]].concat()).await;
     let keeper = Keeper::start(&story.directory(), MEBIBYTES, sparse);
     story.cluster.run_inside(story.victim, &keeper.enter());
     story.recovers().await;

@@ -161,11 +161,20 @@ async fn compare(kind: KeyspaceKind, database: &str, forms: &[&str]) {
     assert!(differences.is_empty(), "{kind:?} {database}:\n{}", differences.join("\n"));
 }
 
-/// The databases take turns: three busy clusters at once would slow down the other tests.
 #[tokio::test]
 #[ignore = "needs redis-server 7.0"]
-async fn plain_serial_and_strong_keys_answer_as_redis_does() {
+async fn plain_keys_answer_as_redis_does() {
     compare(KeyspaceKind::Eventual, "app", &[COMMON]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs redis-server 7.0"]
+async fn serial_keys_answer_as_redis_does() {
     compare(KeyspaceKind::Eventual, "app:serial", &[COMMON, SERIAL]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs redis-server 7.0"]
+async fn strong_keys_answer_as_redis_does() {
     compare(KeyspaceKind::Strong, "app", &[COMMON, SERIAL, STRONG]).await;
 }

@@ -20,6 +20,7 @@ pub mod api {
 pub use client::Client;
 pub use cluster::{Cluster, Kind, shared, shared_endpoint};
 pub use expect::*;
+pub use process::SMALL_SEGMENTS;
 pub use requests::*;
 pub use tonic::Code;
 pub use watching::Watching;

@@ -10,6 +10,10 @@ use std::fs::File;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+/// Tests start a thousand members, and each would write 128 MiB of zeros. Released programs ignore this variable. Storms, the tests of
+/// full disks and other people's clients run with the default.
+pub const SMALL_SEGMENTS: (&str, &str) = ("QUORATE_LOG_SEGMENT_BYTES", "2097152");
+
 /// A running server and the guard that outlives the test binary.
 pub struct Process {
     server: Child,
@@ -22,7 +26,9 @@ impl Process {
     pub fn spawn(program: &Path, args: &[String], log: &Path, data: &Path) -> Process {
         let log =
             File::options().create(true).append(true).open(log).expect("open the log of a server");
+        let has_size = args.iter().any(|argument| argument.starts_with("--log-segment-bytes"));
         let mut server = Command::new(program)
+            .envs((!has_size).then_some(SMALL_SEGMENTS))
             .args(args)
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("share the log between two streams"))
