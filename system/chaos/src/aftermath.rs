@@ -9,6 +9,7 @@ use crate::crowd::Crowd;
 use crate::journal::{Journal, Log, Sample};
 use crate::storm::last_revision;
 use crate::verdict::{self, Judged};
+use crate::watcher::changed_record;
 
 /// The data that the judges need.
 pub struct Aftermath {
@@ -42,6 +43,12 @@ impl Aftermath {
         while let Some(watcher) = crowd.watchers.join_next().await {
             lost.extend(watcher.map_err(|error| error.to_string())?.err());
         }
+        // A watch of all keys leaves out the records of services, so their revisions would seem lost.
+        if let Some(key) = changed_record(&endpoints, begin + 1).await? {
+            judged.push(written_by_others(&key));
+            let (_, samples) = journal.finish_all().map_err(|error| error.to_string())?;
+            return Ok((judged, samples));
+        }
         let (log, agreed) = verdict::logs(&present, begin, last).await;
         judged.push(agreed);
         if let Some(log) = &log {
@@ -50,10 +57,7 @@ impl Aftermath {
         let (history, samples) = journal.finish_all().map_err(|error| error.to_string())?;
         let Some(log) = log else { return Ok((judged, samples)) };
         if let Some(key) = foreign(&log, &prefix) {
-            let why = format!(
-                "somebody else wrote {key:?} meanwhile, so revisions tell nothing: use a cluster that nobody else uses"
-            );
-            judged.push(Judged::unknown("linearizable", why));
+            judged.push(written_by_others(&key));
             return Ok((judged, samples));
         }
         judged.push(verdict::kept(&history, &log, begin, last));
@@ -67,6 +71,13 @@ impl Aftermath {
         });
         Ok((judged, samples))
     }
+}
+
+fn written_by_others(key: &str) -> Judged {
+    let why = format!(
+        "somebody else wrote {key:?} meanwhile, so revisions tell nothing: use a cluster that nobody else uses, without --consul"
+    );
+    Judged::unknown("linearizable", why)
 }
 
 /// A key in the log that this test did not write.

@@ -257,6 +257,29 @@ pub async fn read_alone(
     Ok(answers)
 }
 
+/// The first record of a service that was changed at revision `first` or later.
+pub async fn changed_record(endpoints: &[String], first: i64) -> Result<Option<String>, String> {
+    let request = WatchCreateRequest {
+        key: "/quorate/".into(),
+        range_end: "/quorate0".into(),
+        start_revision: first,
+        ..WatchCreateRequest::default()
+    };
+    let client = connect(endpoints, PATIENCE)?;
+    let mut watching = client.watch(request).await.map_err(|error| error.to_string())?;
+    // Progress is reported only after all earlier events.
+    let (_, ended) = watch::channel(Some(first));
+    let begun = Instant::now();
+    while begun.elapsed() < CATCH_UP
+        && let Some(answer) = listen(&mut watching, &ended).await
+    {
+        if let Some(answer) = answer {
+            return Ok(answer.events.first().and_then(|it| Some(text_of(&it.kv.as_ref()?.key))));
+        }
+    }
+    Ok(None)
+}
+
 /// All changes of all keys from revision `first` to `last`, read from one member.
 pub async fn read_log(endpoint: &str, first: i64, last: i64) -> Result<Log, String> {
     let read = async {

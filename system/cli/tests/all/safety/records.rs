@@ -6,6 +6,8 @@ use quorate_client::etcd::authpb::permission::Type;
 use quorate_client::native::{StreamReason, StreamSelection, StreamSubscribeRequest};
 use serde_json::json;
 
+use crate::commands::common::{base_port, quorate};
+use crate::commands::up::Up;
 use crate::contract::auth::{FLAGS, add_role, add_user, allow, as_user, grant_role, with_root};
 use crate::redis::client::{LISTEN, Redis};
 use crate::services::shell::Shell;
@@ -119,6 +121,23 @@ async fn a_response_of_many_pages_leaves_records_out() {
     // The later pages of this range lie within /quorate/.
     let found = client.range(range("/", "/quorate0")).await.unwrap();
     assert_eq!(keys(&found.kvs), own[..5]);
+}
+
+#[test]
+fn chaos_takes_a_changed_record_for_a_foreign_write_and_not_for_a_lost_one() {
+    let temporary = tempfile::tempdir().unwrap();
+    let directory = temporary.path();
+    let up = Up::again(directory, &format!("--base-port {}", base_port()));
+    let url = up.file()["members"][0]["client_url"].as_str().unwrap().to_owned();
+    let chaos = std::thread::scope(|scope| {
+        let chaos = scope.spawn(|| quorate(directory, "chaos --running --for 3s --faults pause"));
+        while !chaos.is_finished() {
+            quorate(directory, &format!("stream append s T --endpoints {url}"));
+        }
+        chaos.join().unwrap()
+    });
+    assert_eq!(chaos.code, Some(2), "{chaos:?}");
+    assert!(chaos.out.contains("somebody else wrote \"/quorate/streams/"), "{chaos:?}");
 }
 
 #[tokio::test]
