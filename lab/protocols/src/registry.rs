@@ -106,7 +106,9 @@ impl Entry {
             "serial" => visitor.visit::<SerialLab>(),
             "eventual" => visitor.visit::<EventualLab>(),
             "causal-keyspace" => visitor.visit::<CausalKeyspaceLab>(),
-            other => panic!("{other} is no protocol of this list"),
+            other => {
+                panic!("the world {other} has no stories: `quorate sim hunt` runs it from seeds")
+            }
         }
     }
 

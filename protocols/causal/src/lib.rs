@@ -1,4 +1,4 @@
-//! Causal replication: every replica takes writes, and nobody sees an answer before its question.
+//! Causal replication: every replica takes writes, and shows a write only after those that it depends on.
 //!
 //! A replica answers reads and writes from its own state, without asking another one. It works while the network is cut, and as long as one
 //! replica is left.

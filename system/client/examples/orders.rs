@@ -18,7 +18,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         Ok(version) => println!("version {version}: {:?}", changes.next().await?.changes),
         Err(error) if error.is_conflict() => println!("somebody was faster: {error}"),
         Err(WriteError::NotApplied(error)) => println!("nothing has changed: {error}"),
-        Err(WriteError::Unknown(error)) => println!("read before you write again: {error}"),
+        Err(WriteError::Unknown(error)) => println!("it may still be applied: {error}"),
     }
 
     // Any member answers from its own state, unless that can be older than a second.

@@ -76,7 +76,7 @@ pub enum Error {
 pub enum Outcome {
     /// The request changed nothing and never will. It may be sent again.
     NotApplied,
-    /// The request may have been applied, or may still be. Read before you send it again.
+    /// The request may have been applied, or may still be. Send it again only if twice does no harm.
     Unknown,
 }
 

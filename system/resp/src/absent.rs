@@ -70,7 +70,7 @@ const ABSENT: &[(&str, &str)] = &[
          zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore",
     ),
     (
-        "has no streams; it has strings, sets and hashes",
+        "has event streams (`quorate stream`), but not the stream commands of Redis",
         "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup \
          xrevrange xsetid xtrim",
     ),

@@ -145,7 +145,7 @@ pub struct Edge {
     pub extensive_metrics: bool,
     /// A unary call that takes longer is logged; zero turns this off.
     pub slow_request: Duration,
-    /// Serve the JSON gateway.
+    /// Serve the JSON API.
     pub gateway: bool,
     /// Origins whose web pages may call the member; `*` allows any.
     pub cors: Vec<String>,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The JSON gateway, from a client with nothing but Python's standard library: gateway.py [--auth] URL...
+"""The JSON API, from a client with nothing but Python's standard library: gateway.py [--auth] URL...
 
 With --auth it turns access control on, so it wants a cluster of its own, whose tokens end after three seconds without a
 call. Each check prints one line, "ok NAME" or "FAILED NAME: why"; the exit code says whether all passed. The checks hold for

@@ -143,6 +143,8 @@ impl Known<'_> {
 /// A path without a line number, and without what a sentence puts behind it.
 fn without_position(word: &str) -> &str {
     let word = word.trim_end_matches(['.', ':', '!', '?', '…', '*']);
+    // `links.rs` checks anchors.
+    let word = word.split_once(".md#").map_or(word, |(page, _)| &word[..page.len() + ".md".len()]);
     match word.rsplit_once(':') {
         Some((path, line)) if line.bytes().all(|byte| byte.is_ascii_digit()) => path,
         Some(_) | None => word,

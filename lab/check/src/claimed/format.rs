@@ -129,7 +129,7 @@ fn claim(answer: &Event, is_write: bool) -> Result<Claim, HistoryError> {
     check_fields(answer, ANSWERED)?;
     let staleness_ms = number(answer, "staleness_ms")?.filter(|_| !is_write);
     let named = field(answer, "level").unwrap_or(&Value::Nil);
-    // Quorate's JSON gateway writes LEVEL_CAUSAL.
+    // Quorate's JSON API writes LEVEL_CAUSAL.
     let name = named.as_name().unwrap_or_default().to_ascii_lowercase();
     let level = match name.strip_prefix("level_").unwrap_or(&name) {
         "linearizable" => Level::Linearizable,

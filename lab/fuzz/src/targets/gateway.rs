@@ -1,4 +1,4 @@
-//! Targets of the JSON gateway: requests as clients write them, and responses as the services return them.
+//! Targets of the JSON API: requests as clients write them, and responses as the services return them.
 
 use std::sync::OnceLock;
 

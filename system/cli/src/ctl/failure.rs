@@ -28,8 +28,7 @@ pub const BAD_ARGUMENTS: u8 = 128;
 const BROKEN_PIPE: u8 = 141;
 
 /// The advice after a call whose outcome is unknown.
-const UNKNOWN_WRITE: &str =
-    "If it was a write, it may or may not have been applied: read before you repeat it.";
+const UNKNOWN_WRITE: &str = "If it was a write, it may have been applied, or may still be: repeat it only if twice does no harm.";
 
 #[derive(Debug)]
 pub struct Failure {

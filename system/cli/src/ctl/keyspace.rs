@@ -114,7 +114,7 @@ pub enum Kind {
     Strong,
     /// Every replica takes writes, and all of them converge
     Eventual,
-    /// Every replica has all keys and takes writes, and nobody sees an answer before its question
+    /// Every replica has all keys and takes writes, and shows a write only after those that it depends on
     Causal,
 }
 

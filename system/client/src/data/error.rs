@@ -11,7 +11,7 @@ pub enum WriteError {
     /// The write changed nothing, and never will.
     #[error("not applied: {0}")]
     NotApplied(Error),
-    /// The write may have been applied, or may still be. Read before you repeat it.
+    /// The write may have been applied, or may still be. Repeat it with a condition or with its operation id.
     #[error("applied or not: {0}")]
     Unknown(Error),
 }

@@ -65,7 +65,7 @@ pub const FLAGS: &[Flag] = &[
         "redis-db",
         "",
         Databases,
-        "The eventual or strong keyspaces of Redis' database numbers, as 0=carts,1=sessions; may be repeated. 2=carts:serial has \
+        "The keyspaces of Redis' database numbers, as 0=carts,1=sessions; may be repeated. 2=carts:serial has \
          the serial keys of a keyspace. Without the flag, database 0 is the keyspace redis, which the members create.",
     ),
     works(
@@ -221,7 +221,7 @@ pub const FLAGS: &[Flag] = &[
         "dashboard",
         "true",
         Bool,
-        "Serve the web page /dashboard on the client URLs. The page needs the JSON gateway.",
+        "Serve the web page /dashboard on the client URLs. The page needs the JSON API.",
     ),
     works(
         "local-cluster",

@@ -1,4 +1,4 @@
-//! Routes each request to the gRPC services, or to the pages and the JSON gateway.
+//! Routes each request to the gRPC services, or to the pages and the JSON API.
 
 use super::body::RequestBody;
 use super::call_bodies::ResponseBody;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// What is served on a socket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Serves {
-    /// gRPC, the JSON gateway and the pages: `--listen-client-urls` by default.
+    /// gRPC, the JSON API and the pages: `--listen-client-urls` by default.
     Everything,
     /// Only gRPC, if everything else has URLs of its own.
     Grpc,

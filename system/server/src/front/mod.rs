@@ -1,6 +1,6 @@
 //! The HTTP server between the clients' sockets and the services.
 //!
-//! A port serves gRPC, the JSON gateway and the pages. A connection has limited time for its handshakes
+//! A port serves gRPC, the JSON API and the pages. A connection has limited time for its handshakes
 //! ([`quorate_host::half_open`], [`accept`]). Its gRPC requests go to the router of the services and are only counted
 //! on the way ([`dispatch`], [`call_bodies`]). All other requests go to the [`pages`] and the gateway. The gateway
 //! calls the same router in the same process, so every service that is registered there has a JSON interface.
@@ -51,7 +51,7 @@ pub struct FrontOptions {
     pub client_cert_auth: bool,
     /// Most bytes of one message of a request.
     pub max_message_bytes: usize,
-    /// Serve the JSON gateway.
+    /// Serve the JSON API.
     pub gateway: bool,
     /// Serve the dashboard.
     pub dashboard: bool,

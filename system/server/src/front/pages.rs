@@ -1,4 +1,4 @@
-//! Responses to requests that are not gRPC: health, version, metrics, the dashboard and the JSON gateway.
+//! Responses to requests that are not gRPC: health, version, metrics, the dashboard and the JSON API.
 
 use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};
@@ -75,7 +75,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     let below = path.strip_prefix("/dashboard").filter(|it| it.is_empty() || it.starts_with('/'));
     if let Some(below) = below.filter(|_| front.options.dashboard) {
         if !front.options.gateway {
-            let why = "the dashboard needs the JSON gateway: set --enable-grpc-gateway\n";
+            let why = "the dashboard needs the JSON API: set --enable-grpc-gateway\n";
             return text(StatusCode::NOT_FOUND, why);
         }
         return dashboard::answer(front, request.method(), below, request.headers());

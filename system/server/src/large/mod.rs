@@ -7,7 +7,7 @@
 //!
 //! A plain range, whose response is in the order of its keys, needs no more memory than
 //! [`RESERVED_BYTES`], however large it is: it is read while its client takes it. Ranges in another
-//! order or with filters, transactions, and calls of the JSON gateway are in memory as a whole.
+//! order or with filters, transactions, and calls of the JSON API are in memory as a whole.
 //!
 //! A range that must be read as a whole before the response begins is read in the
 //! [background](crate::large::background_reads). So is the number of keys at an older revision. The thread that serves the

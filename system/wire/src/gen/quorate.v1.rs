@@ -700,8 +700,8 @@ pub mod data_client {
     /// | FAILED_PRECONDITION | not applied | no | the message says what is missing, for instance the fencing token of a lock; or what this kind of keyspace offers instead |
     /// | PERMISSION_DENIED, UNAUTHENTICATED | not applied | no | log in, or ask for the right |
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
-    /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
-    /// | all others | unknown | no | read before you repeat a write |
+    /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; repeat a write with a condition or its operation id |
+    /// | all others | unknown | no | repeat a write with a condition or its operation id |
     ///
     /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
     ///
@@ -877,7 +877,7 @@ pub mod data_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Data", "Scan"));
             self.inner.server_streaming(req, path, codec).await
         }
-        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual keyspaces only.
+        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual and causal keyspaces only.
         pub async fn update(
             &mut self,
             request: impl tonic::IntoRequest<super::DataUpdateRequest>,
@@ -1058,7 +1058,7 @@ pub mod data_server {
             &self,
             request: tonic::Request<super::DataScanRequest>,
         ) -> std::result::Result<tonic::Response<Self::ScanStream>, tonic::Status>;
-        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual keyspaces only.
+        /// Changes a counter, a set, a hash or a flag, or when a key expires. Eventual and causal keyspaces only.
         async fn update(
             &self,
             request: tonic::Request<super::DataUpdateRequest>,
@@ -1125,8 +1125,8 @@ pub mod data_server {
     /// | FAILED_PRECONDITION | not applied | no | the message says what is missing, for instance the fencing token of a lock; or what this kind of keyspace offers instead |
     /// | PERMISSION_DENIED, UNAUTHENTICATED | not applied | no | log in, or ask for the right |
     /// | RESOURCE_EXHAUSTED | not applied | yes | a limit is reached: wait, or make room |
-    /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; read before you repeat a write |
-    /// | all others | unknown | no | read before you repeat a write |
+    /// | UNAVAILABLE, DEADLINE_EXCEEDED | unknown, unless Failure says more | yes | ask another member; repeat a write with a condition or its operation id |
+    /// | all others | unknown | no | repeat a write with a condition or its operation id |
     ///
     /// A causal keyspace has the values and the calls of an eventual one, without serial keys and without read_replicas.
     ///

@@ -1,4 +1,4 @@
-//! A client of the JSON gateway that is nothing but Python's standard library (python/gateway.py).
+//! A client of the JSON API that is nothing but Python's standard library (python/gateway.py).
 
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -72,7 +72,7 @@ impl<'a> Feed<'a> {
         Redis::at(address.trim_start_matches("redis://"))
     }
 
-    /// A call of the JSON gateway, as curl makes it.
+    /// A call of the JSON API, as curl makes it.
     async fn post(&self, member: usize, call: &str, token: &str, body: &str) -> Answer {
         let headers = [
             ("quorate-keyspace", "feed"),

@@ -1,4 +1,4 @@
-//! Behaviours 64 and 65 over the JSON gateway: the token travels in `Authorization`, and what is
+//! Behaviours 64 and 65 over the JSON API: the token travels in `Authorization`, and what is
 //! refused is refused as over gRPC.
 
 use serde_json::{Value, json};

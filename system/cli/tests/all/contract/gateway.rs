@@ -1,4 +1,4 @@
-//! The JSON gateway: the same calls as POSTs.
+//! The JSON API: the same calls as POSTs.
 
 use serde_json::{Value, json};
 use tokio::net::TcpStream;

@@ -115,7 +115,7 @@ async fn a_tenant_knows_its_own_keyspaces_only() {
         assert_eq!(described.permissions[0].role, "alice");
         denied(KeyspaceClient::new(alice.channel()).create(KeyspaceCreateRequest::default()).await);
     }
-    // The JSON gateway takes the same headers.
+    // The JSON API takes the same headers.
     let token = root.login("bob", "pw").await.expect("login");
     let headers = [("Authorization", token.as_str()), ("quorate-keyspace", "orders")];
     let answer =

@@ -8,7 +8,7 @@ use tonic::Status;
 /// What a strong keyspace does not offer, and what to use instead.
 pub fn only_in_eventual(what: &str, instead: &str) -> Status {
     Status::failed_precondition(format!(
-        "quorate: this keyspace is strong, and only eventual ones have {what}: {instead}"
+        "quorate: this keyspace is strong, and only keyspaces without a leader have {what}: {instead}"
     ))
 }
 

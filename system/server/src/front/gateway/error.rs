@@ -1,4 +1,4 @@
-//! Errors of the JSON gateway, as JSON and as HTTP status.
+//! Errors of the JSON API, as JSON and as HTTP status.
 
 use crate::front::call_bodies::ResponseBody;
 use http::{HeaderValue, Response, StatusCode};

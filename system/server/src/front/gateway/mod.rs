@@ -1,4 +1,4 @@
-//! The JSON gateway: every call of etcd's API as a POST under `/v3/`, and every call of both APIs as a POST to the path of the
+//! The JSON API: every call of etcd's API as a POST under `/v3/`, and every call of both APIs as a POST to the path of the
 //! gRPC call, for instance `/quorate.v1.Data/Get`.
 //!
 //! One handler serves all calls. It knows the messages by their descriptors and converts between JSON and protobuf by

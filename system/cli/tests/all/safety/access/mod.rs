@@ -30,7 +30,7 @@ async fn consul(url: &str, token: &str, method: &str, path: &str, body: &str) ->
     http::send(url, method, path, &headers, body).await
 }
 
-/// A user of the JSON gateway.
+/// A user of the JSON API.
 #[derive(Clone)]
 struct Json {
     url: String,
