@@ -56,6 +56,11 @@ impl Host {
         others.map(described).collect()
     }
 
+    /// The other members from which this member expects no answer.
+    pub fn avoided(&self) -> BTreeSet<NodeId> {
+        self.member.services.gossip.node().avoided()
+    }
+
     /// The members that clients should avoid. A member that is cut off names itself.
     pub fn avoided_by_clients(&self) -> BTreeSet<NodeId> {
         let members = self.members().len();

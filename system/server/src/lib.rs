@@ -46,6 +46,7 @@ mod metrics;
 mod monitor;
 mod records;
 mod redis;
+mod route;
 mod router;
 mod run;
 mod serve_error;

@@ -78,6 +78,8 @@ pub struct Service {
     pub quota: Quota,
     /// The memory for large responses.
     pub budget: Arc<Budget>,
+    /// Which members answer the calls that this member passes on.
+    pub route: Arc<crate::route::Route>,
     /// Whether a write still fits into the quota and onto the disk.
     pub space: Space,
     /// The threads for long reads.
@@ -112,6 +114,7 @@ quorate_storage::send_and_sync!(Service {
     audit,
     quota,
     budget,
+    route,
     space,
     background,
     events,
@@ -148,6 +151,7 @@ impl Service {
             audit: audit.map(Arc::new),
             quota: Quota::default(),
             budget: Arc::new(budget),
+            route: Arc::default(),
             space,
             background: Arc::new(BackgroundReads::start()?),
             events: Arc::default(),
@@ -179,6 +183,7 @@ impl Service {
             audit: self.audit.clone(),
             quota,
             budget: self.budget.clone(),
+            route: self.route.clone(),
             space,
             background: self.background.clone(),
             events: self.events.clone(),

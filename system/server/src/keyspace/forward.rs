@@ -3,10 +3,15 @@
 //! A call is forwarded once at most. It keeps its metadata, so tokens work. With TLS, the forwarding member shows its own
 //! certificate, which never counts as the identity of a client: see [`crate::access::caller`]. A client's certificate cannot
 //! be passed on in a way that nobody could forge. A user that only a certificate names is told which members to use.
+//!
+//! Calls of many clients share a connection. Its window for flow control is larger than the windows of all its calls together,
+//! so a client that stops reading stops only its own call.
 
 use crate::access::caller::Known;
+use crate::route::Route;
 use crate::service::Service;
 use http::{HeaderMap, HeaderName, HeaderValue, Uri};
+use http_body_util::BodyExt as _;
 use hyper_util::rt::TokioIo;
 use quorate_host::Host;
 use quorate_store::Keyspace;
@@ -16,7 +21,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::io;
 use std::pin::Pin;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -24,7 +29,7 @@ use tokio::net::TcpStream;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tonic::transport::{Channel, Endpoint};
-use tonic::{ConnectError, Status};
+use tonic::{Code, ConnectError, Status};
 use tower::ServiceExt as _;
 
 /// The metadata that marks a forwarded call. Its receiver does not forward it again.
@@ -45,18 +50,28 @@ const CONNECT: Duration = Duration::from_secs(3);
 const PING: Duration = Duration::from_secs(10);
 const PONG: Duration = Duration::from_secs(5);
 
+/// Bytes of a response that may wait at this member for its client.
+const CALL_WINDOW: u32 = 256 << 10;
+/// The greatest window of HTTP/2.
+const CONNECTION_WINDOW: u32 = i32::MAX as u32;
+/// The most open calls of a connection. They take half of its window at most, because HTTP/2 returns a window in halves.
+const CALLS_PER_CONNECTION: usize = (CONNECTION_WINDOW / 2 / CALL_WINDOW) as usize;
+
 /// The connections to other members, by URL. Each opens when it is used.
 pub struct Members {
     /// TLS with this member's certificate, or the reason for which there is none.
     tls: Result<ClientTls, String>,
-    channels: Mutex<BTreeMap<String, Channel>>,
+    /// Each open call holds a reference to its connection.
+    channels: Mutex<BTreeMap<String, Vec<Arc<Channel>>>>,
 }
 
 /// A member that keeps a keyspace. It answers calls like a service of this member.
 #[derive(Clone)]
 pub struct Keeper {
     host: Host,
-    channel: Channel,
+    route: Arc<Route>,
+    member: u64,
+    channel: Arc<Channel>,
     /// The address of the member.
     url: String,
     /// Explains how the client can do without this member.
@@ -69,7 +84,7 @@ impl Members {
         Members { tls, channels: Mutex::default() }
     }
 
-    /// Another member that keeps the keyspace and is no read replica. Members that are connected to this one come first.
+    /// Another member that keeps the keyspace and is no read replica. The [`Route`] chooses among them.
     ///
     /// # Errors
     /// The call cannot be passed on. The error names the cause, and the addresses of the members that keep the keyspace.
@@ -90,13 +105,13 @@ impl Members {
         ids: &[u64],
         known: &Known,
     ) -> Result<Keeper, Status> {
-        let (members, connected) = (service.host.members(), service.host.status().connected_peers);
-        let me = service.host.member_id();
-        let keeps = |id: u64| ids.contains(&id) && id != me;
-        let mut keepers: Vec<_> = members.iter().filter(|member| keeps(member.id.0)).collect();
-        keepers.sort_by_key(|member| !connected.contains(&member.id));
-        let urls: Vec<&str> =
-            keepers.iter().flat_map(|member| &member.client_urls).map(String::as_str).collect();
+        let (members, mut ids) = (service.host.members(), ids.to_vec());
+        ids.retain(|id| *id != service.host.member_id());
+        service.route.sort(&service.host, &mut ids);
+        let keepers = ids.iter().filter_map(|id| members.iter().find(|member| member.id.0 == *id));
+        let (owners, urls): (Vec<u64>, Vec<&str>) = keepers
+            .flat_map(|member| member.client_urls.iter().map(|url| (member.id.0, url.as_str())))
+            .unzip();
         let refuse = |why: &str| {
             Err(Status::unavailable(format!(
                 "quorate: this member does not keep keyspace {name:?}, and {why}: use {}",
@@ -106,18 +121,19 @@ impl Members {
         if known.is_named_by_certificate() {
             return refuse("cannot pass on the identity in a client certificate");
         }
-        let is_usable = |url: &&&str| {
+        let is_usable = |url: &&str| {
             url.starts_with("http://") || url.starts_with("https://") && self.tls.is_ok()
         };
-        let Some(url) = urls.iter().find(is_usable) else {
+        let Some(at) = urls.iter().position(is_usable) else {
             return refuse(self.tls.as_ref().err().map_or("no address is known", String::as_str));
         };
-        let channel = match self.channel(url) {
+        let channel = match self.channel(urls[at]) {
             Ok(channel) => channel,
             Err(why) => return refuse(&why),
         };
         let advice = format!("use {} for keyspace {name:?}", urls.join(","));
-        Ok(Keeper { host: service.host.clone(), channel, url: (*url).to_owned(), advice })
+        let (host, route) = (service.host.clone(), service.route.clone());
+        Ok(Keeper { host, route, member: owners[at], channel, url: urls[at].to_owned(), advice })
     }
 
     /// The member with this id; `None` if the call cannot be passed on to it.
@@ -126,9 +142,10 @@ impl Members {
         Some(Keeper { advice: "only that member can serve the call".to_owned(), ..keeper })
     }
 
-    fn channel(&self, url: &str) -> Result<Channel, String> {
+    fn channel(&self, url: &str) -> Result<Arc<Channel>, String> {
         let mut channels = self.channels.lock().expect("no holder of this lock panics");
-        if let Some(channel) = channels.get(url) {
+        let has_room = |channel: &&Arc<Channel>| Arc::strong_count(channel) <= CALLS_PER_CONNECTION;
+        if let Some(channel) = channels.get(url).and_then(|all| all.iter().find(has_room)) {
             return Ok(channel.clone());
         }
         let unusable = |error: &dyn std::fmt::Display| format!("{url} is no address: {error}");
@@ -143,11 +160,13 @@ impl Members {
         let endpoint = endpoint.map_err(|error| unusable(&error))?;
         let endpoint = endpoint
             .connect_timeout(CONNECT)
+            .initial_stream_window_size(CALL_WINDOW)
+            .initial_connection_window_size(CONNECTION_WINDOW)
             .http2_keep_alive_interval(PING)
             .keep_alive_timeout(PONG);
         let connect = tower::service_fn(move |_: Uri| connect(authority.to_string(), tls.clone()));
-        let channel = endpoint.connect_with_connector_lazy(connect);
-        channels.insert(url.to_owned(), channel.clone());
+        let channel = Arc::new(endpoint.connect_with_connector_lazy(connect));
+        channels.entry(url.to_owned()).or_default().push(channel.clone());
         Ok(channel)
     }
 }
@@ -178,14 +197,24 @@ impl tower::Service<Request<Body>> for Keeper {
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         let forwarded = HeaderName::from_static(FORWARDED);
         request.headers_mut().insert(forwarded, HeaderValue::from_static("1"));
-        let Keeper { host, channel, url, advice } = self.clone();
+        let Keeper { host, route, member, channel, url, advice } = self.clone();
         request.headers_mut().insert(CUT, host.cut().into());
         Box::pin(async move {
-            let mut answered = channel.oneshot(request).await;
-            if let Ok(response) = &mut answered {
+            let attempt = route.attempt(member);
+            let answered = Channel::clone(&channel).oneshot(request).await.map(|mut response| {
                 host.learn_cut(cut_in(response.headers()).unwrap_or(0));
                 response.headers_mut().remove(CUT);
-            }
+                let code = response.headers().get(Status::GRPC_STATUS);
+                if code.is_none_or(|code| Code::from_bytes(code.as_bytes()) != Code::Unavailable) {
+                    attempt.answered();
+                }
+                response.map(|body| {
+                    Body::new(body.map_frame(move |frame| {
+                        let _counts_as_open = &channel;
+                        frame
+                    }))
+                })
+            });
             Ok(answered.unwrap_or_else(|error| {
                 let outer: &(dyn std::error::Error + 'static) = &error;
                 let causes = || std::iter::successors(Some(outer), |error| error.source());

@@ -37,8 +37,8 @@ pub struct Shared {
     directory: Mutex<Arc<upkeep::Directory>>,
     /// The memory of the coordinator, by keyspace.
     memories: Mutex<BTreeMap<u64, Memory>>,
-    /// The member that gets the next call, by group. Only groups that this member does not keep have one.
-    targets: Mutex<BTreeMap<u64, u64>>,
+    /// The last known leader of each group that this member does not keep.
+    leaders: Mutex<BTreeMap<u64, u64>>,
     /// The steps that wait for their log entry, by group.
     outboxes: Mutex<BTreeMap<u64, serve::Outbox>>,
     /// The writes per second, by group.

@@ -50,15 +50,18 @@ impl Reach {
         let Some(shard) = catalogue.keyspaces().get(group) else {
             return Err(absent(service, group));
         };
-        let others: Vec<u64> = shard.members.iter().copied().filter(|id| *id != me).collect();
-        let known = locked(&service.shards.targets).get(&group).copied();
-        let member = known.filter(|id| others.contains(id)).or(others.first().copied());
-        let member = member.ok_or_else(|| absent(service, group))?;
+        let known = locked(&service.shards.leaders).get(&group).copied();
+        let mut others: Vec<u64> = shard.members.iter().copied().filter(|id| *id != me).collect();
+        others.sort_by_key(|id| Some(*id) != known);
+        service.route.sort(&service.host, &mut others);
+        let member = *others.first().ok_or_else(|| absent(service, group))?;
+        let attempt = service.route.attempt(member);
         let (leader, result) = call_member(service, member, group, call).await;
-        let next = others.iter().find(|id| **id > member).unwrap_or(&others[0]);
-        let target = if others.contains(&leader) { leader } else { *next };
-        if known != Some(target) {
-            locked(&service.shards.targets).insert(group, target);
+        if result.is_ok() {
+            attempt.answered();
+        }
+        if leader != 0 && known != Some(leader) {
+            locked(&service.shards.leaders).insert(group, leader);
         }
         result
     }

@@ -44,7 +44,7 @@ impl Shared {
             let groups = sharded.map(|whole| (whole.id, catalogue.groups(whole.id))).collect();
             *known = Arc::new(Directory { catalogue: catalogue.clone(), groups });
             locked(&self.memories).retain(|id, _| !catalogue.is_deleted(*id));
-            locked(&self.targets).retain(|id, _| !catalogue.is_deleted(*id));
+            locked(&self.leaders).retain(|id, _| !catalogue.is_deleted(*id));
             locked(&self.loads).retain(|id, _| !catalogue.is_deleted(*id));
         }
         known.clone()
