@@ -1,14 +1,33 @@
 //! Runs optimistic transactions ([`Draft`]) for the services that store their records in keys.
 
-use crate::errors::{invalid, mismatch, settled};
+use crate::errors::{canceled, invalid, mismatch, settled};
 use crate::service::Service;
-use quorate_store::{Action, Answer, Caller, Draft, validate};
+use quorate_host::View;
+use quorate_store::{Action, Answer, Caller, Draft, Txn, validate};
 use quorate_wire::failure;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::sync::Mutex;
 use tonic::Status;
 
 /// How long a transaction is repeated while other writes change what it has read.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// What one attempt has decided.
+struct Drafted<T> {
+    result: T,
+    is_deletion: bool,
+    txn: Option<Txn>,
+}
+
+fn draft<T, E>(
+    view: &View,
+    change: impl FnOnce(&mut Draft<'_>) -> Result<T, E>,
+) -> Result<Drafted<T>, E> {
+    let mut draft = Draft::new(view);
+    let result = change(&mut draft)?;
+    Ok(Drafted { result, is_deletion: draft.is_deletion(), txn: draft.into_txn() })
+}
 
 impl Service {
     /// Runs `change` on the newest state and commits its writes as `caller`. Runs it again after a conflict. Returns its
@@ -20,13 +39,39 @@ impl Service {
         caller: &Caller,
         mut change: impl FnMut(&mut Draft<'_>) -> Result<T, E>,
     ) -> Result<(T, i64), E> {
+        self.commit(caller, |view| std::future::ready(draft(&view, &mut change))).await
+    }
+
+    /// Like [`Service::transact`], for a change that may compute for long. It runs on another thread, so that this thread's
+    /// other clients do not wait. Changes that share `turn` run one at a time.
+    pub async fn transact_slowly<T: Send + 'static, E: From<Status> + Send + 'static>(
+        &self,
+        caller: &Caller,
+        turn: &Arc<Mutex<()>>,
+        change: impl Fn(&mut Draft<'_>) -> Result<T, E> + Send + Sync + 'static,
+    ) -> Result<(T, i64), E> {
+        let change = Arc::new(change);
+        let attempt = |view: Arc<View>| {
+            let (turn, change) = (turn.clone(), change.clone());
+            async move {
+                let turn = turn.lock_owned().await;
+                // The thread keeps the turn, also if the client gives up.
+                let work = tokio::task::spawn_blocking(move || (draft(&view, &*change), turn));
+                work.await.map_err(|_| not_applied(canceled()))?.0
+            }
+        };
+        self.commit(caller, attempt).await
+    }
+
+    async fn commit<T, E: From<Status>, F: Future<Output = Result<Drafted<T>, E>>>(
+        &self,
+        caller: &Caller,
+        mut attempt: impl FnMut(Arc<View>) -> F,
+    ) -> Result<(T, i64), E> {
         let began = Instant::now();
         while began.elapsed() < PATIENCE {
             let view = self.linearizable().await.map_err(not_applied)?;
-            let (result, is_deletion, txn) = {
-                let mut draft = Draft::new(&*view);
-                (change(&mut draft)?, draft.is_deletion(), draft.into_txn())
-            };
+            let Drafted { result, is_deletion, txn } = attempt(view.clone()).await?;
             let Some(txn) = txn else { return Ok((result, view.revision())) };
             validate::check_txn(&txn, usize::MAX).map_err(|error| invalid(&error))?;
             let outcome = match is_deletion {

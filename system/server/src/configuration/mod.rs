@@ -23,7 +23,7 @@ const PAGE_APPS: usize = 1_000;
 
 /// Adds the service to the routes of a keyspace. A request may have at most `limit` bytes.
 pub fn add_to(routes: Routes, service: &Arc<Service>, limit: usize) -> Routes {
-    let server = ConfigServer::new(ConfigService(service.clone()));
+    let server = ConfigServer::new(ConfigService(service.clone(), Arc::default()));
     routes.add_service(server.max_decoding_message_size(limit))
 }
 
@@ -41,7 +41,8 @@ fn read_at<T>(
     App::open(&mut Draft::new(view), app).and_then(|app| read(&app)).map_err(convert::status)
 }
 
-struct ConfigService(Arc<Service>);
+/// The service of a keyspace, and the turn of its changes, whose schemas may take long to check.
+struct ConfigService(Arc<Service>, Arc<tokio::sync::Mutex<()>>);
 
 impl ConfigService {
     /// Returns the newest state, if the caller may read the app.
@@ -73,10 +74,12 @@ impl ConfigService {
         let now = quorate_host::time_of_day();
         let (author, time_ms) = (user.unwrap_or(author), now.as_millis() as u64);
         let request = quorate_config::Request { if_version, author, time_ms, comment };
-        let change = |draft: &mut Draft<'_>| {
-            quorate_config::change(draft, app, &request, &action).map_err(Refusal::from)
+        let app = app.to_owned();
+        let change = move |draft: &mut Draft<'_>| {
+            quorate_config::change(draft, &app, &request, &action).map_err(Refusal::from)
         };
-        let (changed, _) = self.0.transact(&caller, change).await.map_err(|it| it.0)?;
+        let changed = self.0.transact_slowly(&caller, &self.1, change).await;
+        let (changed, _) = changed.map_err(|it| it.0)?;
         let quorate_config::Changed { version, created, new_secrets } = changed;
         let created = created.map(convert::version);
         Ok(Response::new(pb::ConfigChangeResponse { version, created, new_secrets }))
