@@ -51,6 +51,9 @@ pub enum Found {
 /// Memory that a pair takes besides its key and value.
 const OVERHEAD: u64 = 64;
 
+/// Reads of single keys in a transaction are weighed only if there are more than these, because weighing reads them once more.
+const UNWEIGHED_READS: u64 = 128;
+
 fn bytes_of(pairs: &[KeyValue]) -> u64 {
     pairs.iter().map(|pair| (pair.key.len() + pair.value.len()) as u64 + OVERHEAD).sum()
 }
@@ -186,11 +189,38 @@ pub async fn reserve_for_txn(
     view: &Arc<View>,
     txn: &Txn,
 ) -> Result<Option<Permit>, Status> {
-    if view.size().live <= SMALL_ANSWER || guess(view, txn, at_most)? <= SMALL_ANSWER {
+    let singles = single_reads(txn);
+    let is_small = match singles <= UNWEIGHED_READS {
+        true => {
+            view.size().live <= SMALL_ANSWER || guess(view, txn, at_most, false)? <= SMALL_ANSWER
+        }
+        false => view.size().live.saturating_mul(singles) <= SMALL_ANSWER,
+    };
+    if is_small {
         return Ok(None);
     }
+    // An answer may exceed the limit because the keyspace is large, but not because it repeats keys.
+    let twice_all = in_memory(view.at_most(&KeyRange::all())).saturating_mul(2);
+    let limit = service.limits.max_answer_bytes.max(twice_all);
     let txn = txn.clone();
-    reserve_for(service, view, move |view, weigh| guess(view, &txn, weigh)).await
+    let checked = move |view: &View, weigh| guess(view, &txn, weigh, singles > UNWEIGHED_READS);
+    let bytes = estimate(service, view, checked).await?;
+    if bytes > limit {
+        return Err(Status::resource_exhausted(format!(
+            "quorate: the transaction reads keys repeatedly, and its answer would have {bytes} bytes, the limit is {limit}: read each key once, or raise --max-answer-bytes"
+        )));
+    }
+    service.budget.reserve(bytes).await
+}
+
+/// The number of reads of single keys in both branches, nested ones included.
+fn single_reads(txn: &Txn) -> u64 {
+    let of = |op: &TxnOp| match op {
+        TxnOp::Range(read) => u64::from(read.range.is_single()),
+        TxnOp::Txn(inner) => single_reads(inner),
+        TxnOp::Put(_) | TxnOp::Delete(_) => 0,
+    };
+    txn.success.iter().chain(&txn.failure).map(of).sum()
 }
 
 /// Reserves memory for the deleted pairs in the response of a delete.
@@ -203,25 +233,25 @@ pub async fn reserve_for_deleted(
         return Ok(None);
     }
     let range = range.clone();
-    reserve_for(service, view, move |view, weigh| pairs_in(view, &range, 0, weigh)).await
+    let bytes = estimate(service, view, move |view, weigh| pairs_in(view, &range, 0, weigh));
+    service.budget.reserve(bytes.await?).await
 }
 
-/// Reserves memory for an estimate with exact weights, computed in the background if that may read much.
-async fn reserve_for(
+/// An estimate with exact weights, computed in the background if that may read much.
+async fn estimate(
     service: &Service,
     view: &Arc<View>,
     guess: impl Fn(&View, Weigh) -> Result<u64, Status> + Send + 'static,
-) -> Result<Option<Permit>, Status> {
-    let guessed = if guess(view, at_most)? <= RESERVED_BYTES {
-        guess(view, exactly)?
-    } else {
-        let view = view.clone();
-        service.background.run(move || guess(&view, exactly)).await?
-    };
-    service.budget.reserve(guessed).await
+) -> Result<u64, Status> {
+    if guess(view, at_most)? <= RESERVED_BYTES {
+        return guess(view, exactly);
+    }
+    let view = view.clone();
+    service.background.run(move || guess(&view, exactly)).await
 }
 
-fn guess(view: &View, txn: &Txn, weigh: Weigh) -> Result<u64, Status> {
+/// The memory for the pairs in the answer of a transaction. Reads of single keys count only with `weighs_singles`.
+fn guess(view: &View, txn: &Txn, weigh: Weigh, weighs_singles: bool) -> Result<u64, Status> {
     let branch = |ops: &[TxnOp]| {
         ops.iter().try_fold(0u64, |sum, op| {
             let more = match op {
@@ -229,12 +259,16 @@ fn guess(view: &View, txn: &Txn, weigh: Weigh) -> Result<u64, Status> {
                 TxnOp::Delete(delete) if delete.prev_kv => pairs_in(view, &delete.range, 0, weigh)?,
                 TxnOp::Delete(_) => 0,
                 TxnOp::Range(range) if range.count_only => 0,
+                TxnOp::Range(range) if weighs_singles && range.range.is_single() => {
+                    // A revision that cannot be read fails later, with its own error.
+                    view.range(range).map_or(0, |answer| bytes_of(&answer.kvs))
+                }
                 TxnOp::Range(range) => {
                     // In another order all pairs are read before the limit applies.
                     let limit = if range.is_plain() { range.limit } else { 0 };
                     pairs_in(view, &range.range, limit, weigh)?
                 }
-                TxnOp::Txn(inner) => guess(view, inner, weigh)?,
+                TxnOp::Txn(inner) => guess(view, inner, weigh, weighs_singles)?,
             };
             Ok::<_, Status>(sum.saturating_add(more))
         })

@@ -1,6 +1,6 @@
 //! Questions about sets and hashes.
 
-use super::reads::Question;
+use super::reads::{self, Question};
 use bytes::Bytes;
 use quorate_base::Dice;
 use quorate_host::eventual::{Refusal, Value};
@@ -12,9 +12,6 @@ use std::time::Duration;
 
 /// `SSCAN` and `HSCAN` answer at least this many entries, because each call reads the whole value.
 const LEAST_PAGE: usize = 128;
-
-/// The most bytes of random entries with repetitions in one answer.
-const MAX_REPEATED: u64 = 256 << 20;
 
 /// What a command asks about a set.
 pub enum SetQuestion {
@@ -132,8 +129,7 @@ pub fn answer_hash(
         HashQuestion::Text(name) => reply.optional(field(name)?),
         HashQuestion::Texts(names) => {
             let found: Vec<_> = names.iter().map(field).collect::<Result<_, _>>()?;
-            reply.array(found.len());
-            found.into_iter().for_each(|found| reply.optional(found));
+            reads::texts(found.iter(), reply);
         }
         HashQuestion::Has(name) => reply.integer(field(name)?.is_some().into()),
         HashQuestion::TextLength(name) => {
@@ -214,7 +210,7 @@ fn several<T: Clone>(entries: Vec<T>, count: i64, size: impl Fn(&T) -> usize) ->
         return Some(chosen(entries, usize::try_from(number).unwrap_or(usize::MAX)));
     }
     let largest = entries.iter().map(size).max().unwrap_or(0) as u64;
-    let is_large = number.saturating_mul(largest + 16) > MAX_REPEATED;
+    let is_large = number.saturating_mul(largest + 16) > super::MAX_BYTES as u64;
     let mut dice = dice();
     let mut one = || entries[dice.below(entries.len() as u64) as usize].clone();
     (!is_large).then(|| (0..number).map(|_| one()).collect())

@@ -12,7 +12,7 @@ use super::databases::{Database, Open};
 use super::plan::Plan;
 use super::reads::{self, Comparison, Question};
 use super::session::Session;
-use super::steps::Steps;
+use super::steps::{Keys as _, READS_AT_ONCE, Steps};
 use super::strong::{COPY_BETWEEN, Strong};
 use super::transaction::Transaction;
 use super::walk::Walk;
@@ -71,6 +71,8 @@ struct Connection {
     owed: VecDeque<Owed>,
     /// The keys of the writes among `owed`.
     written: HashSet<Bytes>,
+    /// The number of keys that the reads among `owed` wait for.
+    reads: usize,
     silence: Silence,
 }
 
@@ -85,6 +87,7 @@ pub async fn serve(redis: Arc<Redis>, router: Arc<Router>, stream: Stream) {
         output: BytesMut::new(),
         owed: VecDeque::new(),
         written: HashSet::new(),
+        reads: 0,
         silence: Silence::No,
     };
     tokio::select! {
@@ -278,6 +281,7 @@ impl Connection {
             _reads_or_waits_anyway => false,
         };
         if self.owed.len() >= MAX_OWED
+            || self.reads >= READS_AT_ONCE
             || !self.owed.is_empty() && (overtakes || !open.replica.may_pipeline())
         {
             self.settle().await;
@@ -305,7 +309,10 @@ impl Connection {
             Plan::Read(key, question) => {
                 self.settle_writes().await;
                 match open.replica.begin_read(&key, None).map_err(failed)? {
-                    Reading::Asked(waiting) => self.owed.push_back(Owed::Read(waiting, question)),
+                    Reading::Asked(waiting) => {
+                        self.reads += 1;
+                        self.owed.push_back(Owed::Read(waiting, question));
+                    }
                     Reading::Local(state) => {
                         self.settle().await;
                         self.tell_one(&question, state.as_ref());
@@ -355,7 +362,14 @@ impl Connection {
         keys: &[Bytes],
         comparison: Comparison,
     ) -> Result<(), String> {
+        if keys.len() > READS_AT_ONCE {
+            self.settle().await;
+            let states = open.read(&keys.iter().collect::<Vec<_>>()).await;
+            self.tell_all(&comparison, &states.map_err(|ended| ended.0)?);
+            return Ok(());
+        }
         self.settle_writes().await;
+        self.reads += keys.len();
         let begun = keys.iter().map(|key| open.replica.begin_read(key, None));
         let begun = begun.collect::<Result<Vec<_>, _>>().map_err(|error| told(&error))?;
         let holds_values = begun.iter().any(|reading| matches!(reading, Reading::Local(_)));
@@ -401,6 +415,7 @@ impl Connection {
     /// Writes all replies that wait for replicas.
     async fn settle(&mut self) {
         self.written.clear();
+        self.reads = 0;
         while let Some(owed) = self.owed.pop_front() {
             let settled = match owed {
                 Owed::Write(waiting, told) => waiting

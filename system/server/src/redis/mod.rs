@@ -48,6 +48,19 @@ use std::time::Instant;
 /// The most bytes of one argument.
 const MAX_ARGUMENT: usize = 8 << 20;
 
+/// The most bytes of the values that one command or transaction reads, and of its replies.
+const MAX_BYTES: usize = 64 << 20;
+
+/// Checks the size of values or of a reply, before more of them are in memory.
+fn check_size(bytes: usize) -> Result<(), String> {
+    if bytes <= MAX_BYTES {
+        return Ok(());
+    }
+    Err(format!(
+        "the values or replies have {bytes} bytes or more, the limit is {MAX_BYTES}: ask for fewer keys at once"
+    ))
+}
+
 /// What all Redis connections of a member share.
 pub struct Redis {
     service: Arc<Service>,

@@ -3,11 +3,12 @@
 use super::collections::{self, HashQuestion, SetQuestion};
 use super::plan::Plan;
 use bytes::Bytes;
+use quorate_eventual::Merge as _;
 use quorate_host::Failure;
 use quorate_host::eventual::{KeyState, Kind, Reading, Refusal, Value};
 use quorate_resp::errors::NO_FREQUENCIES;
 use quorate_resp::{Command, Expiry, ObjectCommand, Reply, SetOperation};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
@@ -23,12 +24,12 @@ pub enum Question {
     Hash(HashQuestion),
 }
 
-/// What a command asks about several keys.
+/// What a command asks about several keys. A key that the command repeats is read once, so each argument is a position among the keys.
 pub enum Comparison {
-    /// How many exist.
-    Count,
-    /// Their texts.
-    Texts,
+    /// How many of these exist.
+    Count(Vec<usize>),
+    /// The texts of these.
+    Texts(Vec<usize>),
     /// The combination of their sets.
     Combine(SetOperation),
     /// The size of the intersection, counted up to a limit unless that is 0.
@@ -39,13 +40,19 @@ pub enum Comparison {
 pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
     let (key, question) = match command {
         Command::Exists(keys) | Command::Touch(keys) => {
-            return Break(Plan::Reads(keys, Comparison::Count));
+            let (keys, positions) = distinct(keys);
+            return Break(Plan::Reads(keys, Comparison::Count(positions)));
         }
         Command::Watch(keys) => return Break(Plan::Watch(keys)),
-        Command::MGet(keys) => return Break(Plan::Reads(keys, Comparison::Texts)),
-        Command::SCombine(how, keys) => return Break(Plan::Reads(keys, Comparison::Combine(how))),
+        Command::MGet(keys) => {
+            let (keys, positions) = distinct(keys);
+            return Break(Plan::Reads(keys, Comparison::Texts(positions)));
+        }
+        Command::SCombine(how, keys) => {
+            return Break(Plan::Reads(operands(keys), Comparison::Combine(how)));
+        }
         Command::SInterCard { keys, limit } => {
-            return Break(Plan::Reads(keys, Comparison::CountIntersection(limit)));
+            return Break(Plan::Reads(operands(keys), Comparison::CountIntersection(limit)));
         }
         Command::Get(key) | Command::GetEx(key, Expiry::Keep) => (key, Question::Text),
         Command::Type(key) => (key, Question::Kind),
@@ -61,6 +68,43 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
         },
     };
     Break(Plan::Read(key, question))
+}
+
+/// The different keys, and the position of each given key among them.
+fn distinct(keys: Vec<Bytes>) -> (Vec<Bytes>, Vec<usize>) {
+    let (mut different, mut known) = (Vec::new(), BTreeMap::new());
+    let position = |key: Bytes| {
+        *known.entry(key).or_insert_with_key(|key| {
+            different.push(key.clone());
+            different.len() - 1
+        })
+    };
+    let positions = keys.into_iter().map(position).collect();
+    (different, positions)
+}
+
+/// The keys of a combination of sets, without the repetitions that cannot change it. A difference depends on a repeated first key.
+pub fn operands(mut keys: Vec<Bytes>) -> Vec<Bytes> {
+    let others = keys.split_off(keys.len().min(1));
+    keys.extend(distinct(others).0);
+    keys
+}
+
+/// Replies with an array of texts, or with an error if they are too large together.
+pub fn texts<'a>(
+    texts: impl ExactSizeIterator<Item = &'a Option<Bytes>> + Clone,
+    reply: &mut Reply<'_>,
+) {
+    if let Err(why) = super::check_size(texts.clone().flatten().map(Bytes::len).sum()) {
+        return reply.error(format!("ERR {why}"));
+    }
+    reply.array(texts.len());
+    texts.for_each(|text| reply.optional(text.as_ref()));
+}
+
+/// The bytes of the values of a key.
+pub fn size_of(state: Option<&KeyState<Value>>) -> usize {
+    state.into_iter().flat_map(KeyState::values).map(|(_, value)| value.size()).sum()
 }
 
 /// Waits for the states of several keys.
@@ -113,15 +157,14 @@ pub fn compare(
     reply: &mut Reply<'_>,
 ) -> Result<(), Refusal> {
     match comparison {
-        Comparison::Count => {
-            let exists = |value: &&Option<&Value>| value.is_some_and(|v| v.kind(now).is_some());
-            reply.integer(values.iter().filter(exists).count() as i64);
+        Comparison::Count(positions) => {
+            let exists = |at: &&usize| values[**at].is_some_and(|value| value.kind(now).is_some());
+            reply.integer(positions.iter().filter(exists).count() as i64);
         }
-        Comparison::Texts => {
-            reply.array(values.len());
-            for value in values {
-                reply.optional(value.and_then(|value| value.text(now).ok().flatten()));
-            }
+        Comparison::Texts(positions) => {
+            let text = |value: &Option<&Value>| value.and_then(|value| value.text(now).ok()?);
+            let found: Vec<_> = values.iter().map(text).collect();
+            texts(positions.iter().map(|at| &found[*at]), reply);
         }
         Comparison::Combine(how) => {
             let members = combine(*how, values, now)?;

@@ -18,6 +18,9 @@ use std::borrow::Cow;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
+/// The most keys that one connection reads at the same time. The size of a value is unknown until it is in memory.
+pub const READS_AT_ONCE: usize = 32;
+
 /// A command that reads and writes several keys.
 pub enum Steps {
     /// Moves a member from one set to another.
@@ -35,7 +38,7 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
     Break(Plan::Steps(match command {
         Command::SMove { from, to, member } => Steps::MoveMember { from, to, member },
         Command::SCombineStore { operation, to, keys } => {
-            Steps::StoreSets { how: operation, to, keys }
+            Steps::StoreSets { how: operation, to, keys: reads::operands(keys) }
         }
         Command::Rename { from, to, if_absent } => Steps::Rename { from, to, if_absent },
         Command::Copy { from, to, database, replace } => {
@@ -46,7 +49,7 @@ pub fn plan(command: Command) -> ControlFlow<Plan, Command> {
 }
 
 /// Why a command ends without its answer: the text of the error.
-pub struct Ended(String);
+pub struct Ended(pub String);
 
 impl From<Failure> for Ended {
     fn from(failure: Failure) -> Ended {
@@ -147,11 +150,15 @@ impl Keys for Open {
     }
 
     async fn read(&self, keys: &[&Bytes]) -> Result<Vec<Option<KeyState<Value>>>, Ended> {
-        let mut states = Vec::with_capacity(keys.len());
-        let begun: Vec<_> =
-            keys.iter().map(|key| self.replica.begin_read(key, None)).collect::<Result<_, _>>()?;
-        for reading in begun {
-            states.push(reading.state().await?);
+        let (mut states, mut bytes) = (Vec::with_capacity(keys.len()), 0);
+        for some in keys.chunks(READS_AT_ONCE) {
+            let begun = some.iter().map(|key| self.replica.begin_read(key, None));
+            let begun = begun.collect::<Result<_, _>>()?;
+            for state in reads::states(begun).await? {
+                bytes += reads::size_of(state.as_ref());
+                super::check_size(bytes).map_err(|why| Ended(format!("ERR {why}")))?;
+                states.push(state);
+            }
         }
         Ok(states)
     }

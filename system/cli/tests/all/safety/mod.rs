@@ -3,6 +3,7 @@
 mod access;
 mod causal;
 mod inputs;
+mod neighbours;
 mod order;
 mod records;
 mod room;

@@ -7,7 +7,7 @@ use crate::redis::steps::{Ended, Keys};
 use crate::redis::{reads, writes};
 use crate::service::Service;
 use bytes::Bytes;
-use quorate_eventual::{HybridStamp, Merge, NodeId};
+use quorate_eventual::{HybridStamp, NodeId};
 use quorate_host::eventual::{Answer, ExpireIf, Expiry, KeyState, Operation, Value, time_of_day};
 use quorate_host::{Ask, View};
 use quorate_resp::Reply;
@@ -60,7 +60,7 @@ impl Entry {
     }
 
     fn size(&self) -> usize {
-        self.state.iter().flat_map(KeyState::values).map(|(_, value)| value.size()).sum()
+        reads::size_of(self.state.as_ref())
     }
 }
 

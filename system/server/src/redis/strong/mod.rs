@@ -21,6 +21,7 @@ mod walk;
 
 pub use route::Strong;
 
+use super::MAX_BYTES;
 use super::plan::Plan;
 use super::rights::Rights;
 use super::steps::Steps;
@@ -49,9 +50,6 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The number of locks over which the keys of a keyspace are spread.
 const LOCKS: u64 = 1_024;
-
-/// The most bytes of the values of one transaction, and of its replies.
-const MAX_BYTES: usize = 64 << 20;
 
 /// What the transactions of one keyspace share at a member.
 #[derive(Default)]
@@ -230,10 +228,5 @@ fn plans(request: &RedisExecuteRequest) -> Result<Vec<Plan>, Status> {
 }
 
 fn check_size(bytes: usize) -> Result<(), Status> {
-    if bytes <= MAX_BYTES {
-        return Ok(());
-    }
-    Err(Status::invalid_argument(format!(
-        "the values or replies have {bytes} bytes or more, the limit is {MAX_BYTES}: ask for fewer keys at once"
-    )))
+    super::check_size(bytes).map_err(Status::invalid_argument)
 }
