@@ -306,19 +306,7 @@ impl Connection {
                 let begun = begun.collect::<Result<_, _>>().map_err(failed)?;
                 self.owed.push_back(Owed::Writes(begun, told));
             }
-            Plan::Read(key, question) => {
-                self.settle_writes().await;
-                match open.replica.begin_read(&key, None).map_err(failed)? {
-                    Reading::Asked(waiting) => {
-                        self.reads += 1;
-                        self.owed.push_back(Owed::Read(waiting, question));
-                    }
-                    Reading::Local(state) => {
-                        self.settle().await;
-                        self.tell_one(&question, state.as_ref());
-                    }
-                }
-            }
+            Plan::Read(key, question) => self.begin_read(&open, &key, question).await?,
             Plan::Reads(keys, comparison) => self.begin_reads(&open, &keys, comparison).await?,
             Plan::Steps(steps) => self.take_steps(&open, steps).await?,
             Plan::Walk(Walk::Flush { all: true }) => {
@@ -353,6 +341,26 @@ impl Connection {
             self.transaction.watch(&self.session, strong.id(), keys, response.revision)?;
         }
         self.output.extend(response.replies);
+        Ok(())
+    }
+
+    async fn begin_read(
+        &mut self,
+        open: &Open,
+        key: &Bytes,
+        question: Question,
+    ) -> Result<(), String> {
+        self.settle_writes().await;
+        match open.replica.begin_read(key, None).map_err(|error| told(&error))? {
+            Reading::Asked(waiting) => {
+                self.reads += 1;
+                self.owed.push_back(Owed::Read(waiting, question));
+            }
+            Reading::Local(state) => {
+                self.settle().await;
+                self.tell_one(&question, state.as_ref());
+            }
+        }
         Ok(())
     }
 

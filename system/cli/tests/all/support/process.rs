@@ -10,8 +10,8 @@ use std::fs::File;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-/// Tests start a thousand members, and each would write 128 MiB of zeros. Released programs ignore this variable. Storms, the tests of
-/// full disks and other people's clients run with the default.
+/// Tests start a thousand members, and each would write 128 MiB of zeros. Released programs ignore this variable. Storms and the tests
+/// of full disks run with the default.
 pub const SMALL_SEGMENTS: (&str, &str) = ("QUORATE_LOG_SEGMENT_BYTES", "2097152");
 
 /// A running server and the guard that outlives the test binary.
