@@ -2,6 +2,8 @@
 //!
 //! The NOSPACE alarm cannot serve for this: leaderless keyspaces have no log that could carry it, and the alarm of the
 //! default keyspace may stand for its quota alone. So such a member tells all others directly, again and again.
+//!
+//! It also drops the copies of keyspaces that it receives. Their senders repeat them, so a copy goes on when there is space.
 
 use crate::{Failure, Host};
 use quorate_base::NodeId;
@@ -38,9 +40,19 @@ impl FullDisks {
             None => Ok(()),
         }
     }
+
+    /// True while the disk of this member is reported as nearly full.
+    pub fn is_full(&self, member: NodeId) -> bool {
+        self.check(|reported| reported == member).is_err()
+    }
 }
 
 impl Host {
+    /// True while the disk of a member is reported as nearly full.
+    pub fn has_full_disk(&self, member: NodeId) -> bool {
+        self.member.services.full_disks.is_full(member)
+    }
+
     /// Records that the disk of a member is nearly full. The report counts for two seconds.
     pub fn report_full_disk(&self, member: NodeId) {
         let disks = &self.member.services.full_disks;

@@ -305,6 +305,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         inbox: shared.inbox.clone(),
         groups: shared.groups.clone(),
         replicas: shared.replicas.clone(),
+        full_disks: services.full_disks.clone(),
         calls: services.calls.clone(),
         gossip,
         stats: shared.stats.clone(),

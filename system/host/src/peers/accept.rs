@@ -12,7 +12,7 @@ use crate::stats::Stats;
 use bytes::BytesMut;
 use quorate_base::{Input, NodeId};
 use quorate_node::learning::{AnswerPolicy, teaches};
-use quorate_node::{Admission, GroupId, IncomingPeer, Request};
+use quorate_node::{Admission, GroupId, IncomingPeer, Message, Request};
 use quorate_raft as raft;
 use quorate_tls::PeerCertificate;
 use quorate_wire::binary::Malformed;
@@ -60,6 +60,8 @@ pub struct Acceptor {
     pub groups: Arc<Groups>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<replicas::Replicas>,
+    /// Tells whether this member's disk has space for copies of keyspaces.
+    pub full_disks: Arc<crate::full_disks::FullDisks>,
     /// Passes the requests of peers to the server.
     pub calls: Arc<super::calls::Calls>,
     /// The queue of the task that gossips.
@@ -362,7 +364,8 @@ impl Acceptor {
                 received.push(frame);
             }
             if !received.is_empty() {
-                self.replicas.receive(from, received).map_err(broken)?;
+                let takes_copies = !self.full_disks.is_full(self.identity.id);
+                self.replicas.receive(from, received, takes_copies).map_err(broken)?;
             }
             if self.peer_set.is_out(from) {
                 return Ok(());
@@ -390,7 +393,12 @@ impl Acceptor {
         loop {
             while let Some(body) = get_frame(&mut buffer).map_err(malformed)? {
                 let message = get_tagged(body).map_err(malformed)?;
-                received.push(Input::Received { from, message });
+                // The catalogue must reach this member, because it says which keyspaces to remove.
+                let is_copy = message.group != GroupId(0)
+                    && matches!(message.body, Message::Raft(raft::Message::SnapshotChunk { .. }));
+                if !is_copy || !self.full_disks.is_full(self.identity.id) {
+                    received.push(Input::Received { from, message });
+                }
             }
             if !received.is_empty() {
                 self.inbox.extend(received.drain(..));

@@ -20,8 +20,8 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use quorate_base::{Input, NodeId, Ticket};
 use quorate_causal::Dependencies;
-use quorate_eventual::causal::Progress;
-use quorate_eventual::{DecodeError, Message, Request, Told};
+use quorate_eventual::causal::{CausalMessage, Progress};
+use quorate_eventual::{Body, DecodeError, Message, Request, Told};
 use quorate_node::GroupId;
 use quorate_node::catalogue::RunningGroup;
 use quorate_quorum::Usage;
@@ -135,6 +135,14 @@ pub struct Replicas {
 }
 
 quorate_storage::send_and_sync!(Replicas { cuts, used, open, suspects, work, wake });
+
+/// True for a message that brings keys of a move or a repair, and not the write of a client.
+fn copies_keys(body: &Body) -> bool {
+    use quorate_quorum::{Difference, Message::*};
+    matches!(body, Body::Plain(Compared { difference: Difference::States(_), .. }))
+        || matches!(body, Body::Plain(Store { state, voucher: Some(_), .. }) if !state.is_tombstone())
+        || matches!(body, Body::Causal(CausalMessage::Page(page)) if page.view != u64::MAX)
+}
 
 impl crate::Host {
     /// What this member holds of a leaderless keyspace, and how many writes were refused for the limit of keys and for that of bytes. `None` for another
@@ -330,18 +338,25 @@ impl Replicas {
         is_open
     }
 
-    /// Passes messages of another member to the groups.
+    /// Passes messages of another member to the groups. Without `takes_copies`, those that copy keys are dropped.
     ///
     /// # Errors
     /// A message cannot be read.
-    pub fn receive(&self, from: NodeId, frames: Vec<Bytes>) -> Result<(), DecodeError> {
+    pub fn receive(
+        &self,
+        from: NodeId,
+        frames: Vec<Bytes>,
+        takes_copies: bool,
+    ) -> Result<(), DecodeError> {
         let decode = |mut frame: Bytes| {
             let (group, cut) = cut::get_head(&mut frame).ok_or(DecodeError::NotCanonical)?;
             let message = Message::decode(&frame)?;
             self.cuts.learn(cut);
             Ok((group, message))
         };
-        let messages = frames.into_iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
+        let mut messages =
+            frames.into_iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
+        messages.retain(|(_, message)| takes_copies || !copies_keys(&message.body));
         self.give(|work| {
             for (group, message) in messages {
                 work.push(group, Input::Received { from, message });

@@ -77,7 +77,9 @@ impl KeyspaceService {
     /// Begins the move to another number of replicas, so that the answer shows it. If that fails, the leader of group 0 does it.
     async fn resize<T>(&self, request: &Request<T>, keyspace: Keyspace) -> Keyspace {
         let up = placement::connected(&self.service);
-        let Some(change) = self.placement().change(&keyspace, &up) else { return keyspace };
+        let change = self.placement().change(&keyspace, &up);
+        let change = change.filter(|it| placement::has_space(&self.service, &keyspace, it));
+        let Some(change) = change else { return keyspace };
         self.change(request, change).await.unwrap_or(keyspace)
     }
 

@@ -1,9 +1,10 @@
 //! Where members are, as this member knows it: the input of [`quorate_node::placement`].
 
 use crate::service::Service;
+use quorate_base::NodeId;
 use quorate_host::MemberInfo;
 use quorate_node::placement::Placement;
-use quorate_store::{Action, KeyspaceChange, MemberPlaceChange};
+use quorate_store::{Action, Keyspace, KeyspaceChange, MemberPlaceChange};
 use std::collections::BTreeSet;
 
 /// The default number of replicas of a keyspace.
@@ -24,6 +25,21 @@ pub fn current(service: &Service, known: Placement) -> Placement {
 pub fn connected(service: &Service) -> BTreeSet<u64> {
     let peers = service.host.status().connected_peers;
     peers.iter().map(|id| id.0).chain([service.host.member_id()]).collect()
+}
+
+/// False for a move that must wait, because it brings the keyspace to a member whose disk is nearly full.
+pub fn has_space(service: &Service, keyspace: &Keyspace, change: &KeyspaceChange) -> bool {
+    let members = if let KeyspaceChange::Move { members, .. } = change {
+        members.clone()
+    } else if let KeyspaceChange::MoveWithReadReplicas { voters, read_replicas, .. } = change {
+        [&voters[..], read_replicas].concat()
+    } else if let KeyspaceChange::Assign { layout, .. } = change {
+        layout.nodes().iter().map(|node| node.0).collect()
+    } else {
+        Vec::new()
+    };
+    let mut new = members.into_iter().filter(|id| !keyspace.members.contains(id));
+    !new.any(|id| service.host.has_full_disk(NodeId(id)))
 }
 
 /// Publishes the place of this member with which it was started. Returns false if it must be tried again.

@@ -34,7 +34,8 @@ async fn round(service: &Service, known: &mut Placement) -> bool {
     let (catalogue, up) = (view.keyspaces(), placement::connected(service));
     let mut is_busy = known.copying(catalogue, &up) > 0;
     for (id, change) in known.moves(catalogue, &up, service.host.level()) {
-        let Some(keyspace) = catalogue.get(id) else { continue };
+        let keyspace = catalogue.get(id).filter(|it| placement::has_space(service, it, &change));
+        let Some(keyspace) = keyspace else { continue };
         tracing::info!(
             keyspace = keyspace.name,
             from = ?keyspace.members,

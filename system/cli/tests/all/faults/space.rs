@@ -160,6 +160,63 @@ async fn no_kind_of_keyspace_takes_data_for_a_full_disk_at_any_member() {
     }
 }
 
+#[tokio::test]
+#[ignore = "needs the right to make a mount namespace"]
+async fn no_keyspace_is_copied_to_a_full_disk() {
+    let (mut story, keeper) = on_small_disk("never", &[]).await;
+    let (shell, name) = (Shell::of(&story.cluster), format!("n{}", story.victim + 1));
+    let victim = story.cluster.endpoint(story.victim).to_owned();
+    let other = story.cluster.endpoint(story.others().next().unwrap()).to_owned();
+    let kinds = ["strong", "eventual", "causal"];
+    shell.run(&format!("member place {name} --weight 0")).ok();
+    // The keyspaces are larger than the free space, and do not compress.
+    let mut dice = quorate_base::Dice::new(1);
+    for kind in kinds {
+        shell.run(&format!("keyspace create {kind} --kind {kind} --replicas 2")).ok();
+        for key in 0..42 {
+            let value: String =
+                (0..1_200_000).map(|_| (b'A' + dice.below(26) as u8) as char).collect();
+            let body = format!(r#"{{"key": "a{key:03}", "value": "{value}"}}"#);
+            let answer =
+                http::post(&other, &format!("/quorate.v1.Data/Put?keyspace={kind}"), &body).await;
+            assert_eq!(answer.status, 200, "{answer:?}");
+        }
+    }
+    let keeps = |kind: &str| {
+        let described = shell.run(&format!("keyspace describe {kind}")).ok();
+        described.lines().any(|line| line.starts_with("kept by") && line.contains(&name))
+    };
+    let is_refused =
+        async || http::post(&victim, "/v3/kv/put", r#"{"key": "aw=="}"#).await.status == 429;
+
+    // A move does not begin while the disk is full.
+    keeper.fill(20 << 10);
+    eventually("the disk counts as full", LIMIT, is_refused).await;
+    shell.run(&format!("member place {name} --weight 1")).ok();
+    for kind in kinds {
+        shell.run(&format!("keyspace alter {kind} --replicas 3")).ok();
+        assert!(!keeps(kind), "{kind}");
+    }
+
+    // With a little space the moves begin, and pause when the disk is nearly full again.
+    keeper.free();
+    keeper.fill(100 << 10);
+    shell.run("alarm disarm").ok();
+    eventually("the copies have filled the disk", LIMIT, is_refused).await;
+    // A whole copy would arrive within this time.
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    keeper.run("free=$(df -m --output=avail \"$1\" | tail -1); test $free -gt 16");
+    keeper.run("mount -o remount,size=1g \"$1.small\"");
+    for kind in kinds {
+        let has_moved = async || {
+            let described = shell.run(&format!("keyspace describe {kind} -w json")).ok();
+            keeps(kind) && !described.contains("\"moves\":true")
+        };
+        eventually(kind, 6 * LIMIT, has_moved).await;
+    }
+    assert!(story.cluster.ended(story.victim).is_none());
+}
+
 /// The disk becomes full at once, while the cluster works: the member stops and says so, the others
 /// go on, and with space it comes back and has everything.
 async fn full_at_once(sparse: &str, left: usize, padding: usize) {
