@@ -17,11 +17,18 @@ pub fn time_of_day() -> Duration {
 
 /// The time of day for work that removes data by its age. It follows a step forward only after ten minutes, so a step that is taken back removes nothing.
 pub fn cautious_time_of_day() -> Duration {
-    static BEGUN: LazyLock<std::time::Instant> = LazyLock::new(std::time::Instant::now);
-    static STEPS: Mutex<Steps> = Mutex::new(Steps { origin: Duration::MAX, noticed: None });
     let mut steps = STEPS.lock().expect("no holder of this lock panics");
     steps.cautious(BEGUN.elapsed(), time_of_day())
 }
+
+/// Continues the cautious time of day of the last run. The time since then counts as a step forward, because the clock may be wrong at the start.
+pub fn resume(last: Duration) {
+    let mut steps = STEPS.lock().expect("no holder of this lock panics");
+    steps.origin = steps.origin.min(last.saturating_sub(BEGUN.elapsed()));
+}
+
+static BEGUN: LazyLock<std::time::Instant> = LazyLock::new(std::time::Instant::now);
+static STEPS: Mutex<Steps> = Mutex::new(Steps { origin: Duration::MAX, noticed: None });
 
 /// Notices steps of the time of day.
 struct Steps {

@@ -1,4 +1,4 @@
-//! The file `log-end`: how far the log was synced.
+//! The file `log-end`: how far the log was synced, and when by the [cautious time of day](cautious_time_of_day).
 //!
 //! A log whose end is lost looks like a log that was never written further. Its member would have forgotten votes and
 //! acknowledged entries, and could help to elect a leader that lacks them. This file lets the member notice the loss.
@@ -6,6 +6,7 @@
 //! The file is written after a sync of the log, and is not synced itself. Whichever version of it survives a crash is
 //! therefore a lower bound. A missing or torn file proves nothing and is ignored.
 
+use crate::clock::{cautious_time_of_day, resume};
 use quorate_storage::{Disk, Log, WITHOUT_ITS_DATA};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -23,16 +24,16 @@ pub struct LogEnd {
 }
 
 /// The content of the file, which always has the same length.
-fn line(incarnation: u64, (segment, offset): (u64, u64)) -> String {
-    let text = format!("{incarnation:016x} {segment:016x} {offset:016x}");
+fn line(incarnation: u64, (segment, offset): (u64, u64), millis: u64) -> String {
+    let text = format!("{incarnation:016x} {segment:016x} {offset:016x} {millis:016x}");
     format!("{text} {:08x}\n", crc32c::crc32c(text.as_bytes()))
 }
 
-/// The segment and offset in a file, if it is whole and belongs to this incarnation of the directory.
-fn parse(text: &str, incarnation: u64) -> Option<(u64, u64)> {
+/// The segment, offset and time in a file, if it is whole and belongs to this incarnation of the directory.
+fn parse(text: &str, incarnation: u64) -> Option<((u64, u64), u64)> {
     let mut numbers = text.split(' ').skip(1).map(|word| u64::from_str_radix(word, 16).ok());
-    let end = (numbers.next()??, numbers.next()??);
-    (text == line(incarnation, end)).then_some(end)
+    let (end, millis) = ((numbers.next()??, numbers.next()??), numbers.next()??);
+    (text == line(incarnation, end, millis)).then_some((end, millis))
 }
 
 impl LogEnd {
@@ -44,12 +45,20 @@ impl LogEnd {
         let path = directory.join("log-end");
         let text = std::fs::read_to_string(&path).unwrap_or_default();
         let (found, name) = (log.synced_end(), path.display());
-        if let Some(known) = parse(&text, incarnation).filter(|known| *known > found) {
+        let (known, millis) = parse(&text, incarnation).unzip();
+        if let Some(known) = known.filter(|known| *known > found) {
             return Err(format!(
                 "the log has lost its end: it was synced up to byte {} of segment {}, and ends at byte {} of segment {}: \
                  {WITHOUT_ITS_DATA}; a member that is alone starts without the lost writes if you remove {name}",
                 known.1, known.0, found.1, found.0
             ));
+        }
+        if let Some(millis) = millis {
+            resume(Duration::from_millis(millis));
+        } else if !text.is_empty() {
+            tracing::warn!(
+                "{name} cannot be read, so a lost end of the log would not be noticed at this start"
+            );
         }
         let file = File::options().create(true).write(true).truncate(false).open(&path);
         let file = file.map_err(|error| format!("cannot open {name}: {error}"))?;
@@ -61,7 +70,10 @@ impl LogEnd {
         if !is_busy || self.written_at.elapsed() >= PAUSE {
             self.written_at = Instant::now();
             // After a failure the file keeps its earlier bound.
-            let _ = self.file.write_all_at(line(self.incarnation, log.synced_end()).as_bytes(), 0);
+            let millis = cautious_time_of_day().as_millis() as u64;
+            let _ = self
+                .file
+                .write_all_at(line(self.incarnation, log.synced_end(), millis).as_bytes(), 0);
         }
     }
 }
@@ -72,8 +84,8 @@ mod tests {
 
     #[test]
     fn only_a_whole_file_of_this_directory_counts() {
-        let text = line(7, (3, 4096));
-        assert_eq!(parse(&text, 7), Some((3, 4096)));
+        let text = line(7, (3, 4096), 9);
+        assert_eq!(parse(&text, 7), Some(((3, 4096), 9)));
         assert_eq!(parse(&text, 8), None);
         assert_eq!(parse(&text.replacen("1000", "2000", 1), 7), None);
         assert_eq!(parse(&text[..40], 7), None);

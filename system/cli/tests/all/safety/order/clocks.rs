@@ -166,11 +166,19 @@ async fn stamps_of_a_fast_clock_are_harmless_after_a_restart() {
 
 #[tokio::test]
 async fn a_step_forward_removes_no_event() {
-    let members = Members::start([0; 3]).await;
+    let mut members = Members::start([0; 3]).await;
     members.run(0, "stream append orders placed {}");
     members.set_clocks([2 * HOUR; 3]);
     // This command applies the retention at once.
     members.run(0, "stream retain orders --max-age 1h");
+    members.set_clocks([0; 3]);
+    assert!(members.run(0, "stream read orders").contains("placed"));
+
+    // The same holds for members that start with a fast clock, also twice.
+    for age in ["61m", "62m"] {
+        members.restart([2 * HOUR; 3]).await;
+        members.run(0, &format!("stream retain orders --max-age {age}"));
+    }
     members.set_clocks([0; 3]);
     assert!(members.run(0, "stream read orders").contains("placed"));
 }
