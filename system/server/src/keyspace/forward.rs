@@ -7,25 +7,23 @@
 //! Calls of many clients share a connection. Its window for flow control is larger than the windows of all its calls together,
 //! so a client that stops reading stops only its own call.
 
+use super::link::{connect, until_failed};
 use crate::access::caller::Known;
 use crate::route::Route;
 use crate::service::Service;
+use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Uri};
-use http_body_util::BodyExt as _;
-use hyper_util::rt::TokioIo;
+use http_body::Frame;
 use quorate_host::Host;
 use quorate_store::Keyspace;
 use quorate_tls::ClientTls;
 use quorate_wire::failure;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
 use tonic::transport::{Channel, Endpoint};
@@ -127,7 +125,7 @@ impl Members {
         let Some(at) = urls.iter().position(is_usable) else {
             return refuse(self.tls.as_ref().err().map_or("no address is known", String::as_str));
         };
-        let channel = match self.channel(urls[at]) {
+        let channel = match self.channel(&service.host, owners[at], urls[at]) {
             Ok(channel) => channel,
             Err(why) => return refuse(&why),
         };
@@ -142,7 +140,7 @@ impl Members {
         Some(Keeper { advice: "only that member can serve the call".to_owned(), ..keeper })
     }
 
-    fn channel(&self, url: &str) -> Result<Arc<Channel>, String> {
+    fn channel(&self, host: &Host, member: u64, url: &str) -> Result<Arc<Channel>, String> {
         let mut channels = self.channels.lock().expect("no holder of this lock panics");
         let has_room = |channel: &&Arc<Channel>| Arc::strong_count(channel) <= CALLS_PER_CONNECTION;
         if let Some(channel) = channels.get(url).and_then(|all| all.iter().find(has_room)) {
@@ -164,25 +162,14 @@ impl Members {
             .initial_connection_window_size(CONNECTION_WINDOW)
             .http2_keep_alive_interval(PING)
             .keep_alive_timeout(PONG);
-        let connect = tower::service_fn(move |_: Uri| connect(authority.to_string(), tls.clone()));
+        let host = host.clone();
+        let connect = tower::service_fn(move |_: Uri| {
+            connect(authority.to_string(), tls.clone(), until_failed(host.clone(), member))
+        });
         let channel = Arc::new(endpoint.connect_with_connector_lazy(connect));
         channels.entry(url.to_owned()).or_default().push(channel.clone());
         Ok(channel)
     }
-}
-
-trait Bytes: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Bytes for T {}
-
-async fn connect(authority: String, tls: Option<ClientTls>) -> io::Result<TokioIo<Box<dyn Bytes>>> {
-    let stream = TcpStream::connect(&authority).await?;
-    stream.set_nodelay(true)?;
-    let host = authority.rsplit_once(':').map_or(authority.as_str(), |(host, _)| host);
-    let stream: Box<dyn Bytes> = match tls {
-        Some(tls) => Box::new(tls.connect(host, stream).await?),
-        None => Box::new(stream),
-    };
-    Ok(TokioIo::new(stream))
 }
 
 impl tower::Service<Request<Body>> for Keeper {
@@ -201,6 +188,7 @@ impl tower::Service<Request<Body>> for Keeper {
         request.headers_mut().insert(CUT, host.cut().into());
         Box::pin(async move {
             let attempt = route.attempt(member);
+            let failed = format!("quorate: {url} has stopped answering this member: {advice}");
             let answered = Channel::clone(&channel).oneshot(request).await.map(|mut response| {
                 host.learn_cut(cut_in(response.headers()).unwrap_or(0));
                 response.headers_mut().remove(CUT);
@@ -208,12 +196,7 @@ impl tower::Service<Request<Body>> for Keeper {
                 if code.is_none_or(|code| Code::from_bytes(code.as_bytes()) != Code::Unavailable) {
                     attempt.answered();
                 }
-                response.map(|body| {
-                    Body::new(body.map_frame(move |frame| {
-                        let _counts_as_open = &channel;
-                        frame
-                    }))
-                })
+                response.map(|body| Body::new(Passed { body, _channel: channel, failed }))
             });
             Ok(answered.unwrap_or_else(|error| {
                 let outer: &(dyn std::error::Error + 'static) = &error;
@@ -229,5 +212,38 @@ impl tower::Service<Request<Body>> for Keeper {
                 }
             }))
         })
+    }
+}
+
+/// The body of a response from another member.
+struct Passed {
+    body: Body,
+    /// Counts the call as open on its connection.
+    _channel: Arc<Channel>,
+    /// The error for the client if the connection fails.
+    failed: String,
+}
+
+impl http_body::Body for Passed {
+    type Data = Bytes;
+    type Error = Status;
+
+    /// A failed connection ends the call with `Unavailable`, after which clients connect again.
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let frame = std::task::ready!(Pin::new(&mut self.body).poll_frame(context));
+        if !matches!(frame, Some(Err(_))) {
+            return Poll::Ready(frame);
+        }
+        self.body = Body::empty();
+        let mut trailers = HeaderMap::new();
+        let added = Status::unavailable(&self.failed).add_header(&mut trailers);
+        Poll::Ready(Some(added.map(|()| Frame::trailers(trailers))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
     }
 }

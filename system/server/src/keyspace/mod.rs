@@ -9,6 +9,7 @@
 pub mod admin;
 pub mod create;
 pub mod forward;
+mod link;
 pub mod permissions;
 pub mod placement;
 pub mod places;
