@@ -359,8 +359,10 @@ impl Session {
             Command::Select(number) => match self.open_database(number) {
                 Err(why) if !self.is_hidden(number) => reply.error(why),
                 // Clients choose their database when they connect, also those that need no key.
-                open => {
-                    (self.database, self.open) = (number, open.ok());
+                _ => {
+                    self.publish_count();
+                    // The first command about keys opens the database, and checks the session there.
+                    (self.database, self.open) = (number, None);
                     self.client.about().database = number;
                     reply.ok();
                 }

@@ -191,6 +191,7 @@ fn a_session_is_told_when_the_name_of_its_keyspace_stands_for_another_one() {
     }
     at(3, "put answer 1 --keyspace other --session causal").ok();
     let (mut implicit, mut explicit) = (redis(3), redis(3));
+    assert_eq!(implicit.ask("SELECT 0"), "OK");
     assert_eq!([implicit.ask("SET mine 1"), explicit.ask("SET mine 1")], ["OK", "OK"]);
     let token = explicit.ask("SESSION");
     succeeds("the new keyspace serves", || {
