@@ -174,7 +174,12 @@ pub fn put(
         Mode::Release(_) => return Ok(false),
     }
     if old.as_ref() != Some(&new) {
-        draft.put(stored_key(key), new.encode(), 0);
+        // A lock can be released on a full disk.
+        let has_grown = old.is_none_or(|old| old.value.len() < new.value.len());
+        match matches!(mode, Mode::Release(_)) && !has_grown {
+            true => draft.put_for_deletion(stored_key(key), new.encode(), 0),
+            false => draft.put(stored_key(key), new.encode(), 0),
+        }
     }
     Ok(true)
 }

@@ -96,11 +96,17 @@ const NODE: Shape = Shape {
     inner: &[("Locality", &LOCALITY)],
 };
 
+/// Programs send an entry back as they have read it.
+const KV: Shape = flat(
+    "KV",
+    "Verb Key Value Flags Index Session Namespace Partition LockIndex CreateIndex ModifyIndex",
+);
+
 pub(crate) const OPERATION: Shape = Shape {
     what: "an operation",
     names: "",
     inner: &[
-        ("KV", &flat("KV", "Verb Key Value Flags Index Session Namespace Partition")),
+        ("KV", &KV),
         ("Node", &Shape { what: "Node", names: "Verb", inner: &[("Node", &NODE)] }),
         (
             "Service",

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 /// Most bytes of a compiled pattern. A few characters, such as `\p{L}{900}`, can take megabytes.
-const MAX_BYTES: usize = 1 << 20;
+const MAX_BYTES: usize = super::MAX_PATTERN_BYTES;
 
 pub struct Pattern {
     parts: Vec<Part>,

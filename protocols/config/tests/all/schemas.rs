@@ -86,6 +86,8 @@ fn the_work_of_a_schema_is_bounded() {
     refused(&json!({"properties": {"A": items}}), &[("A", &list)], "the limit is 10000000");
     let usual = json!({"pattern": r"^[\w.-]{1,255}@\S+$", "patternProperties": {"^.{1,255}$": {}}});
     assert_eq!(check(&usual, &[]), Ok(()));
+    let long = json!({"pattern": r"^\p{L}{1,64}$", "patternProperties": {"^.{1,2048}$": {}}});
+    assert_eq!(check(&long, &[]), Ok(()));
     refused(&json!({"patternProperties": {r"\p{L}{900}": {}}}), &[], "exceeds the limit");
     let large = (0..30).map(|n| json!({"pattern": format!(r"{n}\p{{L}}{{30}}")}));
     refused(&json!({"allOf": Value::from_iter(large)}), &[], "the limit is 4194304");

@@ -23,7 +23,8 @@ pub fn edge(settings: &Settings) -> Result<Edge, FlagError> {
         extensive_metrics: settings.text("metrics") == "extensive",
         slow_request: settings.time("warning-unary-request-duration"),
         gateway: settings.is("enable-grpc-gateway"),
-        cors: words("cors"),
+        // Browsers send origins in lower case and without a path.
+        cors: words("cors").iter().map(|it| it.trim_end_matches('/').to_lowercase()).collect(),
         host_whitelist: words("host-whitelist"),
         max_connections: settings.size("max-connections"),
         max_half_open: settings.size("max-half-open-connections"),

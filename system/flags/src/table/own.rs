@@ -107,7 +107,7 @@ pub const FLAGS: &[Flag] = &[
     works(
         "log-segment-bytes",
         "67108864",
-        Count(1 << 20, 1 << 30),
+        Count(1 << 20, 64 << 20),
         "Size of new files of the log. A member fills two with zeros at its first start, so that later syncs are quick.",
     ),
     works(

@@ -125,7 +125,7 @@ pub const FLAGS: &[Flag] = &[
         "cors",
         "*",
         Text,
-        "Origins whose web pages may call, with commas between them; * is any.",
+        "Origins whose web pages may call, such as https://ops.example, with commas between them; * is any.",
     ),
     works(
         "host-whitelist",

@@ -4,7 +4,6 @@ use super::reads::{self, Question};
 use bytes::Bytes;
 use quorate_base::Dice;
 use quorate_host::eventual::{Refusal, Value};
-use quorate_resp::errors::NOT_AN_INTEGER;
 use quorate_resp::{Command, Protocol, Reply, ScanOptions};
 use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -12,6 +11,9 @@ use std::time::Duration;
 
 /// `SSCAN` and `HSCAN` answer at least this many entries, because each call reads the whole value.
 const LEAST_PAGE: usize = 128;
+
+/// The reply to a request for too many random entries with repetitions.
+const TOO_MANY: &str = "ERR value is out of range: the reply could exceed the limit of 64 MiB";
 
 /// What a command asks about a set.
 pub enum SetQuestion {
@@ -89,7 +91,7 @@ pub fn answer_set(
         SetQuestion::Random(None) => reply.optional(chosen(members()?, 1).first()),
         SetQuestion::Random(Some(count)) => {
             let Some(chosen) = several(members()?, *count, |member| member.len()) else {
-                reply.error(NOT_AN_INTEGER);
+                reply.error(TOO_MANY);
                 return Ok(());
             };
             reply.array(chosen.len());
@@ -147,7 +149,7 @@ pub fn answer_hash(
         HashQuestion::Random(Some(count), with_texts) => {
             let size = |(name, text): &(&Bytes, Bytes)| name.len() + text.len();
             let Some(chosen) = several(fields()?, *count, size) else {
-                reply.error(NOT_AN_INTEGER);
+                reply.error(TOO_MANY);
                 return Ok(());
             };
             let has_pairs = *with_texts && reply.protocol() == Protocol::Resp3;

@@ -7,7 +7,7 @@ use quorate_base::NodeId;
 use quorate_host::{Failure, GroupId, Host, View};
 use quorate_shard::{Call, Lost};
 use quorate_store::shard::{Query, Reply, ShardError, Step};
-use quorate_store::{Action, Answer, Caller, Outcome, StoreError, Txn, validate};
+use quorate_store::{Action, Answer, Caller, Outcome, StoreError, Txn, TxnOp, validate};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
@@ -43,6 +43,13 @@ pub(super) fn longest(call: &Call) -> Duration {
 pub(super) async fn call(service: &Arc<Service>, host: &Host, call: Call) -> Result<Reply, Lost> {
     let limit = longest(&call);
     let work = async {
+        // Only a nested transaction can repeat its reads without limit, and it is a step even if it writes nothing.
+        if let Call::Step(Step::Apply { txn, .. }) = &call
+            && txn.success.iter().chain(&txn.failure).any(|op| matches!(op, TxnOp::Txn(_)))
+            && let Err(status) = crate::large::reserve_for_txn(service, &host.view(), txn).await
+        {
+            return Ok(Reply::Refused(ShardError::Limit(status.message().to_owned()).into()));
+        }
         match call {
             Call::Step(step) => propose(service, host, step).await,
             Call::Query(query) => {

@@ -48,6 +48,22 @@ async fn every_healthy_member_serves_every_kind_while_one_member_is_frozen() {
 }
 
 #[tokio::test]
+async fn an_open_call_ends_when_its_replica_freezes() {
+    let cluster = Cluster::three(&[]).await;
+    create(&cluster, "far", KeyspaceKind::Strong, 1).await;
+    let described = Shell::of(&cluster).run("keyspace describe far").ok();
+    let kept = described.lines().find(|line| line.starts_with("kept by")).unwrap();
+    let keeper = (0..3).find(|member| kept.contains(&format!("n{}", member + 1))).unwrap();
+    let client = cluster.client_of((keeper + 1) % 3).await.with_keyspace("far");
+    eventually("the keyspace is open", LIMIT, async || client.range(get("k")).await.is_ok()).await;
+    let (mut watch, _) = Watching::open(&client, watch_key("k")).await;
+    cluster.signal(keeper, Signal::STOP);
+    // A ping of the connection would notice the silence only after 15 s.
+    let ended = timeout(Duration::from_secs(12), watch.next_or_error()).await;
+    assert_eq!(ended.expect("the call ends").unwrap_err().code(), Code::Unavailable);
+}
+
+#[tokio::test]
 async fn watchers_that_stop_reading_block_no_other_call_that_is_passed_on() {
     let cluster = Cluster::three(&[]).await;
     create(&cluster, "far", KeyspaceKind::Strong, 1).await;
@@ -88,7 +104,7 @@ async fn answers_that_repeat_a_value_are_measured_before_they_are_built() {
             let reply = redis.ask(&format!("{command}{}", repeated.repeat(4_000)));
             assert!(reply.contains("4000000000 bytes or more, the limit is"), "{command}");
         }
-        assert!(redis.ask("SRANDMEMBER set -100").starts_with("-ERR"));
+        assert!(redis.ask("SRANDMEMBER set -100").contains("64 MiB"));
         assert_eq!(redis.ask(&format!("EXISTS{}", " text".repeat(4_000))), "4000");
         for (command, expected) in [("SUNIONSTORE to", "1"), ("SDIFFSTORE to", "0")] {
             assert_eq!(redis.ask(&format!("{command}{}", " set".repeat(4_000))), expected);
@@ -100,8 +116,14 @@ async fn answers_that_repeat_a_value_are_measured_before_they_are_built() {
         assert_eq!(redis.ask(&format!("MGET {}", keys.join(" "))), format!("[{}]", keys.join(" ")));
     }
     let inner = always(vec![get("text").op(); 64]);
-    let error = cluster.client().await.txn(always(vec![inner.op(); 64])).await.unwrap_err();
-    assert!(error.message().contains("reads keys repeatedly"), "{error}");
+    let shards = KeyspaceSettings { shards: 2, ..Default::default() };
+    create_with(&cluster, "shards", KeyspaceKind::Strong, shards).await;
+    for keyspace in ["default", "shards"] {
+        let client = cluster.client().await.with_keyspace(keyspace);
+        client.write("text", &large).await;
+        let error = client.txn(always(vec![inner.clone().op(); 64])).await.unwrap_err();
+        assert!(error.message().contains("reads keys repeatedly"), "{error}");
+    }
 
     let status = std::fs::read_to_string(format!("/proc/{}/status", cluster.process_id(0)));
     let status = status.unwrap();

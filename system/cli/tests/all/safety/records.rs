@@ -262,6 +262,7 @@ async fn every_deletion_passes_the_nospace_alarm() {
     let (client, shell) = (cluster.client().await, Shell::of(&cluster));
     let mut redis = Redis::ready(&cluster, 0);
     let session = lock(&cluster, "", "locked").await;
+    let holder = lock(&cluster, "", "held").await;
     let leased = format!("service register leased --ttl 1h --lease {:x}", client.grant(600).await);
     for line in ["config set A=1", "stream group create g", "put a 1", "put b 1", &leased] {
         shell.run(line).ok();
@@ -290,9 +291,12 @@ async fn every_deletion_passes_the_nospace_alarm() {
     for (line, body) in [
         ("DELETE kv/a", ""),
         ("DELETE kv/tree?recurse", ""),
-        ("PUT txn", r#"[{"KV": {"Verb": "delete", "Key": "b"}}]"#),
+        ("PUT txn", r#"[{"KV": {"Verb": "delete", "Key": "b", "LockIndex": 0}}]"#),
         (&format!("PUT session/destroy/{session}"), ""),
         ("DELETE kv/locked", ""),
+        (&format!("PUT kv/held?release={holder}"), ""),
+        (&format!("PUT session/destroy/{holder}"), ""),
+        ("DELETE kv/held", ""),
         ("PUT agent/check/deregister/service:web", ""),
         ("PUT agent/service/deregister/web", ""),
         ("PUT catalog/deregister", r#"{"Node": "x"}"#),

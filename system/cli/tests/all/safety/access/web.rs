@@ -8,7 +8,7 @@ use crate::redis::databases::create;
 
 #[tokio::test]
 async fn a_narrowed_cors_refuses_the_calls_of_other_pages() {
-    let narrowed = Cluster::single(&["--cors=https://ops.example", CONSUL]).await;
+    let narrowed = Cluster::single(&["--cors=https://Ops.example/", CONSUL]).await;
     let (url, client) = (narrowed.endpoint(0), narrowed.client().await);
     let body = json!({"key": KEY}).to_string();
     let rows: [(&[(&str, &str)], bool); 9] = [
