@@ -22,8 +22,8 @@ use crate::verdict::{self, Judged};
 const CLOCKS: Duration = Duration::from_millis(500);
 /// A fault has begun this time after its record begins, and lasts at least until this time before the record ends.
 const MARGIN: Duration = Duration::from_millis(100);
-/// A replica that is cut off for this time must take writes.
-const LONG: Duration = Duration::from_secs(1);
+/// A replica that is cut off for this time must take writes. In the first second, its updates wait for the first owners of their keys.
+const LONG: Duration = Duration::from_secs(2);
 
 /// Checks the reads of counters in a keyspace whose reads must find all acknowledged writes.
 pub fn fresh(history: History, space: &Space) -> Judged {

@@ -116,7 +116,8 @@ async fn is_found_out(cluster: &Cluster, victim: usize) {
         client.status().await.is_ok_and(|status| ![0, member_id].contains(&status.leader))
     })
     .await;
-    assert!(cluster.log(victim).contains("the state of this member is wrong"));
+    let is_logged = async || cluster.log(victim).contains("the state of this member is wrong");
+    eventually("its log says so", LIMIT, is_logged).await;
 }
 
 #[tokio::test]

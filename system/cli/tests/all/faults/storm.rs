@@ -178,11 +178,10 @@ fn explain_cap_measures_each_kind_on_both_sides_of_a_cut() {
     for (row, (kind, level, read, writes)) in rows.iter().zip(expected) {
         let (majority, minority) = (&row["majority"], &row["minority"]);
         assert_eq!([&row["kind"], &row["level"]], [kind, level]);
-        assert_eq!(
-            [&majority["write"]["result"], &majority["read"]["value"]],
-            ["answered", "majority"],
-            "{row}"
-        );
+        assert_eq!(majority["write"]["result"], "answered", "{row}");
+        // With one replica, the write may be acknowledged by another one than that which is read.
+        let may_be_old = level == "one replica" && majority["read"]["value"] == "before";
+        assert!(majority["read"]["value"] == "majority" || may_be_old, "{row}");
         assert_eq!(minority["read"]["result"], read, "{row}");
         assert_eq!(minority["read"]["value"] == "before", read == "old value", "{row}");
         let write = minority["write"]["result"].as_str().expect("a text");

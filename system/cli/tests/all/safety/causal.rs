@@ -166,8 +166,7 @@ fn a_session_is_told_when_the_name_of_its_keyspace_stands_for_another_one() {
     let up = Up::again(temporary.path(), &flags);
     let (file, run) = (up.file(), |line: &str| quorate(temporary.path(), line));
     let member = |number: usize, field: &str| file["members"][number - 1][field].as_str().unwrap();
-    let at =
-        |number, line: &str| run(&format!("{line} --endpoints {}", member(number, "client_url")));
+    let at = |n, line: &str| run(&format!("{line} --endpoints {}", member(n, "client_url")));
     let redis = |number| Redis::at(member(number, "redis").trim_start_matches("redis://"));
     // Each keyspace is named after the kind that it gets when it is created again.
     let kinds = ["causal", "eventual", "strong"];
@@ -191,8 +190,8 @@ fn a_session_is_told_when_the_name_of_its_keyspace_stands_for_another_one() {
     }
     at(3, "put answer 1 --keyspace other --session causal").ok();
     let (mut implicit, mut explicit) = (redis(3), redis(3));
-    assert_eq!(implicit.ask("SELECT 0"), "OK");
-    assert_eq!([implicit.ask("SET mine 1"), explicit.ask("SET mine 1")], ["OK", "OK"]);
+    assert_eq!(["SELECT 0", "SET mine 1"].map(|line| implicit.ask(line)), ["OK", "OK"]);
+    assert_eq!(explicit.ask("SET mine 1"), "OK");
     let token = explicit.ask("SESSION");
     succeeds("the new keyspace serves", || {
         at(1, "put new 1 --write 2 --keyspace causal --session new")

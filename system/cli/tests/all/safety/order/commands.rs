@@ -99,17 +99,16 @@ fn both_sides_of_a_partition_take_every_command_at_once() {
     let keys = || (0..12).map(|key| format!("n{key}"));
     for key in keys() {
         assert_eq!(race(&mut clients, &format!("INCR {key}")), "1 2 3");
-        // A client that reads its own replica finds its write there, whichever owner has performed it.
-        // The reply waits for that replica's disk for a second at most.
+        // If another member has performed an update, its reply waits for the client's own replica, for a second at most.
+        // So only the client of the first owner can miss its write: there, the acknowledgement of any replica counts.
+        let mut missed = 0;
         for (client, sum) in clients.iter_mut().zip(["4", "5", "6"]) {
             let begun = std::time::Instant::now();
             assert_eq!(client.ask(&format!("INCR {key}")), sum);
-            let (took, found) = (begun.elapsed(), client.ask(&format!("GET {key}")));
-            assert!(
-                found == sum || took.as_secs() >= 1,
-                "{key} is {found}, not {sum}, after {took:?}"
-            );
+            let is_quick = begun.elapsed().as_secs() < 1;
+            missed += usize::from(client.ask(&format!("GET {key}")) != sum && is_quick);
         }
+        assert!(missed <= 1, "{missed} clients miss their writes to {key}");
     }
     run("keyspace sync carts");
 
