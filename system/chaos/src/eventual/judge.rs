@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use quorate_check::history::{Event, History, Operation, Outcome, Value};
 
+use super::redis::PATIENCE;
 use super::redis::Reply;
 use super::{LONE, Space};
 use crate::fault::Fault;
@@ -126,8 +127,15 @@ impl Writes {
                 write.begun >= from && ended.is_some_and(|(at, by)| *at <= to && by == name)
             };
             let keys = self.0.iter().filter(|(key, _)| key.starts_with(LONE));
-            let taken = keys.flat_map(|(_, (_, writes))| writes).filter(there).count();
-            if taken == 0 && to.saturating_sub(from) > LONG {
+            let writes = keys.flat_map(|(_, (_, writes))| writes);
+            let taken = writes.clone().filter(there).count();
+            // An update that was on its way to another owner is not sent again. Its client waits, and writes nothing else.
+            let ends = |write: &Write| match &write.acknowledged {
+                Some((at, by)) => (by == name).then_some(*at),
+                None => Some(write.begun + PATIENCE),
+            };
+            let free = writes.filter(|write| write.begun < from).filter_map(ends).max();
+            if taken == 0 && to.saturating_sub(from.max(free.unwrap_or(from))) > LONG {
                 complaints.push(format!(
                     "{name} was cut off from {from:.1?} to {to:.1?} and took no write"
                 ));
