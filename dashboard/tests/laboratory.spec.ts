@@ -58,10 +58,13 @@ test("a scenario is played, says who knew what when, and is shared as a link and
   await button(page, "n2: mark what it knows").press("Enter");
   await expect(card(page, "Event")).toContainText("Vector clock");
   const last = await card(page, "Event").locator("p").innerText();
+  await expect(page).toHaveURL(/scenario=split-brain&t=\d+-\d+&at=5910000&e=\d+/);
+  const address = page.url();
   await page.keyboard.press("p");
   await expect(card(page, "Event").locator("p")).not.toHaveText(last);
   const event = await card(page, "Event").locator("p").innerText();
-  await expect(page).toHaveURL(/scenario=split-brain&t=\d+-\d+&at=5910000&e=\d+/);
+  // The address follows the page after a pause.
+  await expect(page).not.toHaveURL(address);
   await page.reload();
   await expect(card(page, "Event")).toContainText(event);
   await expect(slider).toHaveValue("5910000");
