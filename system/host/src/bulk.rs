@@ -9,15 +9,17 @@ use crate::View;
 use crate::apply::Replacement;
 use crate::fatal::Fatal;
 use crate::group::Group;
+use crate::log_disk::LogDisk;
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_env::{Instant, Mailbox, Next, Thread, Worker};
 use quorate_node::{GroupId, Request};
 use quorate_raft::{self as raft, Entry, LogId, SnapshotMeta};
+use quorate_storage::LogReader;
 use quorate_storage::engine::{LsmEngine, OpenGeneration};
-use quorate_storage::{Disk, LogReader};
 use quorate_store::{EngineError, InstallError, Installer};
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::Arc;
 
 /// Bytes of state in one chunk. A chunk takes a tenth of a second on a slow link; a large state has thousands.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -40,32 +42,31 @@ pub enum Job {
 /// Jobs for the bulk thread. Bounded by consensus: at most one log read and one chunk for each peer and group.
 #[derive(Default)]
 pub struct BulkQueue {
-    /// `None` ends the thread.
-    jobs: Mutex<VecDeque<Option<(Arc<Group>, Job)>>>,
-    more: Condvar,
+    jobs: Arc<Mailbox<Jobs>>,
 }
+
+/// `None` ends the thread.
+type Jobs = VecDeque<Option<(Arc<Group>, Job)>>;
 
 impl BulkQueue {
     /// Adds a job.
     pub fn push(&self, group: Arc<Group>, job: Job) {
-        self.add(Some((group, job)));
+        self.jobs.post(|jobs| jobs.push_back(Some((group, job))));
     }
 
     /// Asks the thread to end when all queued jobs are done.
     pub fn stop(&self) {
-        self.add(None);
+        self.jobs.post(|jobs| jobs.push_back(None));
     }
 
-    fn add(&self, job: Option<(Arc<Group>, Job)>) {
-        self.jobs.lock().expect("no holder of this lock panics").push_back(job);
-        self.more.notify_one();
-    }
-
-    fn take(&self) -> Option<(Arc<Group>, Job)> {
-        let jobs = self.jobs.lock().expect("no holder of this lock panics");
-        let wait = self.more.wait_while(jobs, |jobs| jobs.is_empty());
-        let mut jobs = wait.expect("no holder of this lock panics");
-        jobs.pop_front().expect("waited until there was one")
+    /// Starts the thread, which works until the queue is stopped.
+    pub fn start(&self, reader: LogReader<LogDisk>, fatal: Fatal) -> std::io::Result<Thread> {
+        let (jobs, pins, incoming) = (self.jobs.clone(), Pins::new(), BTreeMap::new());
+        quorate_env::worker(
+            "bulk",
+            jobs.clone(),
+            BulkThread { jobs, reader, fatal, pins, incoming },
+        )
     }
 }
 
@@ -79,44 +80,43 @@ struct Incoming {
 type Pins = BTreeMap<(GroupId, NodeId), Arc<View>>;
 
 /// The state of the bulk thread.
-pub struct BulkThread<D: Disk> {
-    /// Reads the log on disk.
-    pub reader: LogReader<D>,
+struct BulkThread {
+    jobs: Arc<Mailbox<Jobs>>,
+    reader: LogReader<LogDisk>,
     /// Stops the member after an error of the engine.
-    pub fatal: Fatal,
+    fatal: Fatal,
+    pins: Pins,
+    incoming: BTreeMap<GroupId, Incoming>,
 }
 
-impl<D: Disk> BulkThread<D> {
-    /// Works until the queue is stopped.
-    pub fn run(self, queue: Arc<BulkQueue>) {
-        let mut pins = Pins::new();
-        let mut incoming: BTreeMap<GroupId, Incoming> = BTreeMap::new();
-        while let Some((group, job)) = queue.take() {
-            let outcome = match job {
-                Job::ReadLog { to, from, max_bytes } => {
-                    self.read_log(&group, to, from, max_bytes);
-                    Ok(())
-                }
-                Job::Chunk { to, after } => self.chunk(&group, &mut pins, to, after),
-                Job::ChunksDone { to } => {
-                    pins.remove(&(group.id, to));
-                    Ok(())
-                }
-                Job::Install { meta, after, next, data, done } => {
-                    install(&group, &mut incoming, meta, &after, next, &data, done)
-                }
-                Job::Close => {
-                    pins.retain(|(id, _), _| *id != group.id);
-                    incoming.remove(&group.id);
-                    group.apply.close(group.id);
-                    Ok(())
-                }
-            };
-            if let Err(error) = outcome {
-                self.fatal.stop(error.to_string());
-                return;
+impl Worker for BulkThread {
+    fn step(&mut self) -> Next {
+        let Some(next) = self.jobs.lock().pop_front() else { return Next::Wait };
+        let Some((group, job)) = next else { return Next::End };
+        if let Err(error) = self.work(&group, job) {
+            self.fatal.stop(error.to_string());
+            return Next::End;
+        }
+        Next::At(Instant::now())
+    }
+}
+
+impl BulkThread {
+    fn work(&mut self, group: &Group, job: Job) -> Result<(), EngineError> {
+        match job {
+            Job::ReadLog { to, from, max_bytes } => self.read_log(group, to, from, max_bytes),
+            Job::Chunk { to, after } => self.chunk(group, to, after)?,
+            Job::ChunksDone { to } => drop(self.pins.remove(&(group.id, to))),
+            Job::Install { meta, after, next, data, done } => {
+                install(group, &mut self.incoming, meta, &after, next, &data, done)?;
+            }
+            Job::Close => {
+                self.pins.retain(|(id, _), _| *id != group.id);
+                self.incoming.remove(&group.id);
+                group.apply.close(group.id);
             }
         }
+        Ok(())
     }
 
     fn read_log(&self, group: &Group, to: NodeId, from: u64, max_bytes: usize) {
@@ -135,18 +135,13 @@ impl<D: Disk> BulkThread<D> {
         reply(group, raft::Request::LogRead { to, entries: entries.collect() });
     }
 
-    fn chunk(
-        &self,
-        group: &Group,
-        pins: &mut Pins,
-        to: NodeId,
-        after: Bytes,
-    ) -> Result<(), EngineError> {
+    fn chunk(&mut self, group: &Group, to: NodeId, after: Bytes) -> Result<(), EngineError> {
         if group.quarantine.is_wrong() {
             // The transfer makes no progress until another member leads.
             tracing::warn!(%to, "this member's state of {} is wrong: it is not sent", group.id);
             return Ok(());
         }
+        let pins = &mut self.pins;
         if after.is_empty() {
             pins.insert((group.id, to), group.view.load_full());
         }

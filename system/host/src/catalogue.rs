@@ -4,13 +4,14 @@
 
 use crate::group::{Group, OpenState};
 use crate::{Member, bulk};
+use quorate_env::{Instant, Mailbox, Next, Thread, Worker};
 use quorate_node::catalogue::{Follower, LedGroup, RunningGroup, Step};
 use quorate_node::{GroupId, Request};
 use quorate_raft::Restored;
 use quorate_storage::DataDir;
 use quorate_store::{Action, Command, KeyspaceChange};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
 
 /// How often the thread looks at groups that were founded or moved and have not reached their members.
@@ -31,91 +32,73 @@ struct State {
 /// What the catalogue thread waits for.
 #[derive(Default)]
 pub struct CatalogueSignal {
-    state: Mutex<State>,
-    more: Condvar,
+    state: Arc<Mailbox<State>>,
 }
 
 impl CatalogueSignal {
     /// The catalogue has changed.
     pub fn changed(&self) {
-        self.note(|state| state.changed = true);
+        self.state.post(|state| state.changed = true);
     }
 
     /// The consensus of a group has ended, in this term.
     pub fn ended(&self, group: GroupId, term: u64) {
-        self.note(|state| state.ended.push((group, term)));
+        self.state.post(|state| state.ended.push((group, term)));
     }
 
     /// The log has removed everything of a group, durably.
     pub fn removed(&self, group: GroupId) {
-        self.note(|state| state.removed.push(group));
+        self.state.post(|state| state.removed.push(group));
     }
 
     /// The apply thread has closed the state of a group.
     pub fn closed(&self, group: GroupId) {
-        self.note(|state| state.closed.push(group));
+        self.state.post(|state| state.closed.push(group));
     }
 
     /// Asks the thread to end.
     pub fn stop(&self) {
-        self.note(|state| state.stop = true);
-    }
-
-    fn note(&self, change: impl FnOnce(&mut State)) {
-        change(&mut self.state.lock().expect("no holder of this lock panics"));
-        self.more.notify_one();
-    }
-
-    /// Waits for a change, or a while. Returns what has changed, or `None` when the thread must end.
-    fn wait(&self, patience: Option<Duration>) -> Option<State> {
-        let idle = |state: &mut State| {
-            let State { changed, ended, removed, closed, stop } = state;
-            !*changed && !*stop && ended.is_empty() && removed.is_empty() && closed.is_empty()
-        };
-        let state = self.state.lock().expect("no holder of this lock panics");
-        let mut state = match patience {
-            Some(patience) => {
-                let waited = self.more.wait_timeout_while(state, patience, idle);
-                waited.expect("no holder of this lock panics").0
-            }
-            None => self.more.wait_while(state, idle).expect("no holder of this lock panics"),
-        };
-        (!state.stop).then(|| std::mem::take(&mut *state))
+        self.state.post(|state| state.stop = true);
     }
 }
 
 /// The state of the catalogue thread.
-pub struct CatalogueThread {
+struct CatalogueThread {
     member: Arc<Member>,
     directory: Arc<DataDir>,
     follower: Follower,
 }
 
-impl CatalogueThread {
-    /// Follows the catalogue of this member.
-    pub fn new(member: Arc<Member>, directory: Arc<DataDir>) -> CatalogueThread {
-        let follower = Follower::new(member.id);
-        CatalogueThread { member, directory, follower }
-    }
+/// Starts the thread, which follows the catalogue of this member until the signal says stop.
+pub fn start(member: Arc<Member>, directory: Arc<DataDir>) -> std::io::Result<Thread> {
+    let (news, follower) = (member.services.catalogue.state.clone(), Follower::new(member.id));
+    quorate_env::worker("catalogue", news, CatalogueThread { member, directory, follower })
+}
 
-    /// Works until the signal says stop.
-    pub fn run(mut self) {
-        let signal = self.member.services.catalogue.clone();
-        let mut has_work = true;
-        while let Some(news) = signal.wait(has_work.then_some(INTERVAL)) {
-            if news.changed {
-                self.member.services.replicas.catalogue_changed();
-            }
-            news.ended.into_iter().for_each(|(group, term)| self.follower.closed(group, term));
-            news.removed.into_iter().for_each(|group| self.close_state(group));
-            let forgotten = news.closed.into_iter().try_for_each(|group| self.forget(group));
-            match forgotten.and_then(|()| self.follow()) {
-                Ok(unfinished) => has_work = unfinished,
-                Err(why) => return self.member.services.fatal.stop(why),
+impl Worker for CatalogueThread {
+    fn step(&mut self) -> Next {
+        let news = std::mem::take(&mut *self.member.services.catalogue.state.lock());
+        if news.stop {
+            return Next::End;
+        }
+        if news.changed {
+            self.member.services.replicas.catalogue_changed();
+        }
+        news.ended.into_iter().for_each(|(group, term)| self.follower.closed(group, term));
+        news.removed.into_iter().for_each(|group| self.close_state(group));
+        let forgotten = news.closed.into_iter().try_for_each(|group| self.forget(group));
+        match forgotten.and_then(|()| self.follow()) {
+            Ok(true) => Next::At(Instant::now() + INTERVAL),
+            Ok(false) => Next::Wait,
+            Err(why) => {
+                self.member.services.fatal.stop(why);
+                Next::End
             }
         }
     }
+}
 
+impl CatalogueThread {
     /// Carries out all steps. True if something remains to be done without a change of the catalogue.
     fn follow(&mut self) -> Result<bool, String> {
         let group_zero = &self.member.catalogue;

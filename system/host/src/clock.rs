@@ -1,34 +1,48 @@
 //! The clocks of a member. Durations use the monotonic clock, as the `Instant` of protocols. The time of day may step in both directions, so nobody
-//! keeps it: all parts of the member read it here, whenever they need it.
+//! keeps it: all parts of the member read it from [`quorate_env`], whenever they need it.
 
 use quorate_base::Instant;
-use std::sync::{LazyLock, Mutex};
-use std::time::{Duration, UNIX_EPOCH};
+use quorate_env::time_of_day;
+use std::sync::Mutex;
+use std::time::Duration;
 
 /// A greater change between the time of day and the monotonic clock is a step.
 const STEP: Duration = Duration::from_secs(1);
-/// How long [`cautious_time_of_day`] ignores a step forward.
+/// How long a [`CautiousClock`] ignores a step forward.
 const CAUTION: Duration = Duration::from_secs(600);
 
-/// The time of day, since 1970.
-pub fn time_of_day() -> Duration {
-    UNIX_EPOCH.elapsed().unwrap_or_default()
-}
-
 /// The time of day for work that removes data by its age. It follows a step forward only after ten minutes, so a step that is taken back removes nothing.
-pub fn cautious_time_of_day() -> Duration {
-    let mut steps = STEPS.lock().expect("no holder of this lock panics");
-    steps.cautious(BEGUN.elapsed(), time_of_day())
+pub struct CautiousClock {
+    begun: quorate_env::Instant,
+    steps: Mutex<Steps>,
 }
 
-/// Continues the cautious time of day of the last run. The time since then counts as a step forward, because the clock may be wrong at the start.
-pub fn resume(last: Duration) {
-    let mut steps = STEPS.lock().expect("no holder of this lock panics");
-    steps.origin = steps.origin.min(last.saturating_sub(BEGUN.elapsed()));
+impl CautiousClock {
+    /// A clock that notices the steps from now on.
+    pub fn start() -> CautiousClock {
+        let steps = Mutex::new(Steps { origin: time_of_day(), noticed: None });
+        CautiousClock { begun: quorate_env::Instant::now(), steps }
+    }
+
+    /// The time since 1970.
+    pub fn now(&self) -> Duration {
+        let mut steps = self.steps.lock().expect("no holder of this lock panics");
+        steps.cautious(self.begun.elapsed(), time_of_day())
+    }
+
+    /// Continues the time of the last run. The time since then counts as a step forward, because the clock may be wrong at the start.
+    pub fn resume(&self, last: Duration) {
+        let mut steps = self.steps.lock().expect("no holder of this lock panics");
+        steps.origin = steps.origin.min(last.saturating_sub(self.begun.elapsed()));
+    }
 }
 
-static BEGUN: LazyLock<std::time::Instant> = LazyLock::new(std::time::Instant::now);
-static STEPS: Mutex<Steps> = Mutex::new(Steps { origin: Duration::MAX, noticed: None });
+impl crate::Host {
+    /// The time of day for work that removes data by its age. It follows a step forward only after ten minutes.
+    pub fn cautious_time_of_day(&self) -> Duration {
+        self.member.services.cautious_clock.now()
+    }
+}
 
 /// Notices steps of the time of day.
 struct Steps {
@@ -53,15 +67,13 @@ impl Steps {
 /// Measures the time since this process began.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
-    origin: std::time::Instant,
+    origin: quorate_env::Instant,
 }
 
 impl Clock {
     /// A clock that starts now.
     pub fn start() -> Clock {
-        // Steps count from here on.
-        cautious_time_of_day();
-        Clock { origin: std::time::Instant::now() }
+        Clock { origin: quorate_env::Instant::now() }
     }
 
     /// The time.
@@ -71,7 +83,7 @@ impl Clock {
 
     /// Converts to tokio's type.
     pub fn to_tokio(self, at: Instant) -> tokio::time::Instant {
-        tokio::time::Instant::from_std(self.origin + std::time::Duration::from_nanos(at.0))
+        self.origin + Duration::from_nanos(at.0)
     }
 }
 

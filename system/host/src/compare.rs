@@ -132,9 +132,9 @@ impl Host {
                 continue;
             }
             let (peer, identity) = (self.peer(member), self.member.identity.clone());
-            asked.spawn(
-                async move { (peer.id, peers::ask(&peer, &identity, group, question).await) },
-            );
+            quorate_env::spawn_in(&mut asked, async move {
+                (peer.id, peers::ask(&peer, &identity, group, question).await)
+            });
         }
         let mine = self.member.responder.answer_question(group, question).await;
         let mut told = BTreeMap::from([(self.member.id.0, mine)]);

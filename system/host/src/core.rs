@@ -19,6 +19,7 @@ use crate::peers::{Identity, KnownPeers, Link, Peer, removed};
 use crate::read_barrier;
 use crate::stats::Stats;
 use quorate_base::{Batch, Input, NodeId, Turn};
+use quorate_env::Instant;
 use quorate_node::{Event, GroupId, Message, Node, REMOVED_REPLY_TIME, Request, Tagged};
 use quorate_raft as raft;
 use quorate_store::{Action, Command, OpId};
@@ -26,7 +27,7 @@ use quorate_wire::hello::Purpose;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::task::JoinHandle;
 
 /// A read index that takes longer is counted as slow; after this time etcd asks for another one.
@@ -102,7 +103,7 @@ impl PeerLinks {
             let link = Link::new(peer.clone(), purpose, stats.peer(peer.id));
             let (identity, known) = (context.identity.clone(), context.known.clone());
             let task = link.clone().run(identity, known, fatal.clone());
-            (link, tokio::task::spawn_local(task))
+            (link, quorate_env::spawn_local(task))
         };
         let (messages, first) = connect(Purpose::Messages);
         let (bulk, second) = connect(Purpose::Bulk);
@@ -162,7 +163,7 @@ impl Core {
             self.is_ending = true;
             let Identity { name, id, cluster, .. } = &self.context.identity;
             let (why, fatal) = (removed(name, *id, *cluster), self.fatal.clone());
-            tokio::task::spawn_local(async move {
+            quorate_env::spawn_local(async move {
                 tokio::time::sleep(REMOVED_REPLY_TIME).await;
                 fatal.stop(why);
             });

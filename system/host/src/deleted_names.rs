@@ -20,7 +20,7 @@ impl DeletedNames {
     /// Reads the names in a data directory. Unreadable lines count as unknown names.
     pub fn open(directory: &Path) -> DeletedNames {
         let path = directory.join("deleted-keyspaces");
-        let text = std::fs::read_to_string(&path).unwrap_or_default();
+        let text = quorate_env::fs::read_to_string(&path).unwrap_or_default();
         let line = |line: &str| {
             let (id, name) = line.split_once(' ')?;
             Some((id.parse().ok()?, name.to_owned()))

@@ -7,10 +7,11 @@
 
 use crate::{Failure, Host};
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long a report counts. A member that has space again, or has stopped, sends no further ones.
 const VALID: Duration = Duration::from_secs(2);

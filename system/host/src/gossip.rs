@@ -123,7 +123,7 @@ fn follow_members(links: &mut Links, acceptor: &Acceptor, fatal: &Fatal) {
         links.entry(id).or_insert_with(|| {
             let link = Link::new(peer.clone(), Purpose::Gossip, stats.peer(id));
             let task = link.clone().run(identity.clone(), known.clone(), fatal.clone());
-            (peer, link, tokio::task::spawn_local(task))
+            (peer, link, quorate_env::spawn_local(task))
         });
     }
 }

@@ -11,6 +11,7 @@ use crate::quarantine::Quarantine;
 use crate::read_barrier::ReadBarrier;
 use crate::status::StatusBoard;
 use arc_swap::ArcSwap;
+use quorate_env::Instant;
 use quorate_node::{GroupId, Request};
 use quorate_raft::{LogId, Membership, Restored};
 use quorate_storage::DurableState;
@@ -20,7 +21,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, RwLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
 /// Writes of this member's clients that may wait for their outcomes at once (contract item 35).

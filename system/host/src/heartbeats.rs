@@ -4,11 +4,11 @@
 
 use crate::stats::Stats;
 use quorate_base::{Input, NodeId};
+use quorate_env::Instant;
 use quorate_node::{GroupId, Message, Node, Tagged};
 use quorate_raft as raft;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Instant;
 
 /// For each peer, the newest heartbeat that has no reply yet.
 pub struct HeartbeatTimes {

@@ -57,7 +57,7 @@ pub struct Contents<'a> {
 /// # Errors
 /// One sentence for the operator: the member was removed, the directory belongs to another member, or the directory cannot
 /// be read or written.
-pub fn identify(
+pub async fn identify(
     options: &HostOptions,
     own: &MemberInfo,
     found: &Contents<'_>,
@@ -69,7 +69,7 @@ pub fn identify(
     };
     let mut identified = match known {
         Some(identified) => identified,
-        None => from_flags(label, options, own, found)?,
+        None => from_flags(label, options, own, found).await?,
     };
     if let Some(label) = label {
         refuse_swapped(label, &identified, own, found.directory)?;
@@ -93,7 +93,7 @@ impl Contents<'_> {
     }
 
     fn has_learned(&self) -> bool {
-        self.directory.path().join(LEARNED).exists()
+        quorate_env::fs::exists(&self.directory.path().join(LEARNED))
     }
 }
 
@@ -120,7 +120,7 @@ fn from_directory(label: &Meta, found: &Contents<'_>) -> Result<Option<Identifie
 }
 
 /// Identifies the member by the flags, or asks the running members that they name.
-fn from_flags(
+async fn from_flags(
     label: Option<&Meta>,
     options: &HostOptions,
     own: &MemberInfo,
@@ -134,7 +134,8 @@ fn from_flags(
         let (flags, tls) = (&options.members, options.peer_tls.clone());
         let took_part = found.known.joined();
         let learned =
-            peers::discover(directory, &JoiningMember { me: own, flags, label, took_part, tls })?;
+            peers::discover(directory, &JoiningMember { me: own, flags, label, took_part, tls })
+                .await?;
         return Ok(Identified {
             cluster: learned.cluster,
             me: MemberInfo::of_member(&learned.me),

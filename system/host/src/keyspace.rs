@@ -3,12 +3,13 @@
 use crate::group::Group;
 use crate::{EventBuffer, Failure, Host, Status, View, peers};
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_node::{Ask, GroupId, MAX_VOTERS, Request};
 use quorate_raft as raft;
 use quorate_store::proposal::{Effect, Proposal};
 use quorate_store::{Action, Caller, DEFAULT_KEYSPACE, Outcome};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
 impl Host {
@@ -117,7 +118,7 @@ impl Host {
             let group = group.upgrade().filter(|group| !*group.closed.borrow())?;
             group.barrier.next_pause(Instant::now()).inspect(|_| group.refresh())
         };
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             while let Some(pause) = refresh() {
                 tokio::time::sleep(pause).await;
             }

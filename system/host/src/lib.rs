@@ -1,7 +1,7 @@
-//! Runs a member: drives a node's `Turn` with a real disk, network and clock.
+//! Runs a member: drives a node's `Turn` with the disk, network and clock of [`quorate_env`].
 //!
 //! There are few threads and large batches, because on a small machine waking a thread on another core
-//! costs more than a request. A member has six threads besides those that serve clients:
+//! costs more than a request. A member has seven threads besides those that serve clients:
 //!
 //! | thread | does | wakes for |
 //! |---|---|---|
@@ -10,6 +10,7 @@
 //! | apply ([`apply`]) | applies the commands of group 0; sends responses and events | committed entries |
 //! | apply-others | does the same for all other groups | committed entries |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
+//! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
 //! | replicas ([`replicas`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
 //!
 //! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
@@ -25,6 +26,7 @@
 //! a wait.
 
 #![forbid(unsafe_code)]
+#![cfg_attr(test, allow(clippy::disallowed_methods, clippy::disallowed_types))]
 
 mod apply;
 mod audit;
@@ -35,7 +37,6 @@ mod clock;
 mod compare;
 mod core;
 mod cut;
-mod delayed;
 mod deleted_names;
 mod deprecated;
 mod descriptors;
@@ -56,6 +57,7 @@ mod inbox;
 mod keyspace;
 mod lease_queries;
 mod listing;
+mod log_disk;
 mod log_end;
 mod log_writer;
 pub mod offline;
@@ -74,11 +76,9 @@ mod start;
 pub mod stats;
 mod status;
 mod tokens;
-mod unsynced;
 mod watch_index;
 
 pub use audit::AuditCheckpoint;
-pub use clock::{cautious_time_of_day, time_of_day};
 pub use compare::Comparison;
 pub use cut::HeldCut;
 pub use descriptors::Descriptors;
@@ -93,7 +93,7 @@ pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
 pub use replicas::Replication;
 pub use session::{DeletedKeyspace, SharedSession};
-pub use start::{start, start_with};
+pub use start::{start, start_listening};
 pub use status::Status;
 pub use tokens::Tokens;
 pub use watch_index::{Heard, StreamWatches, WatchNotifier};
@@ -102,14 +102,15 @@ use crate::group::{Group, Groups, OpenState};
 use crate::inbox::Inbox;
 use crate::peers::Identity;
 use quorate_base::{Dice, NodeId};
+use quorate_env::Instant;
+use quorate_env::Thread;
 use quorate_node::{Config, MAX_VOTERS, Opening, Request};
 use quorate_raft::{self as raft, Restored};
 use quorate_storage::engine::Resources;
 use quorate_store::{Action, Caller, MemberAction, MemberChange, Outcome};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The level of this build: which commands it can read. See [`Host::level`].
 pub const LEVEL: u32 = peers::LEVEL;
@@ -162,7 +163,7 @@ struct Stopping {
     /// The queue of the thread that serves group 0, and that of all others.
     apply: [Arc<apply::ApplyQueue>; 2],
     bulk: Arc<bulk::BulkQueue>,
-    threads: Mutex<Vec<(&'static str, JoinHandle<()>)>>,
+    threads: Mutex<Vec<(&'static str, Thread)>>,
 }
 
 impl Member {
@@ -230,7 +231,7 @@ impl Host {
 
     /// Bytes of the state's files. The log is not included: it is bounded and mostly allocated in advance.
     pub fn disk_bytes(&self) -> u64 {
-        directory_bytes(&self.member.data_dir.join("state"))
+        quorate_env::fs::size(&self.member.data_dir.join("state"))
     }
 
     /// Free bytes of the file system that holds the data directory.
@@ -374,10 +375,16 @@ impl Host {
     /// Stops the member's threads and waits until they have ended. Acknowledged writes are on disk already;
     /// an orderly stop only makes the next start faster.
     pub fn stop(&self) {
+        quorate_env::block_on(self.shut_down());
+    }
+
+    /// Does the same as [`Host::stop`] without blocking.
+    pub async fn shut_down(&self) {
         let stopping = &self.member.stopping;
         self.member.inbox.stop();
-        let mut threads = stopping.threads.lock().expect("no holder of this lock panics");
-        for (name, thread) in threads.drain(..) {
+        let threads =
+            std::mem::take(&mut *stopping.threads.lock().expect("no holder of this lock panics"));
+        for (name, thread) in threads {
             match name {
                 "log" => stopping.log.stop(),
                 "apply" => stopping.apply[0].stop(),
@@ -387,23 +394,11 @@ impl Host {
                 "catalogue" => self.member.services.catalogue.stop(),
                 _ => {}
             }
-            if thread.join().is_err() {
+            if thread.join().await.is_none() {
                 tracing::error!("the {name} thread panicked");
             }
         }
     }
-}
-
-fn directory_bytes(path: &std::path::Path) -> u64 {
-    let Ok(entries) = std::fs::read_dir(path) else { return 0 };
-    entries
-        .flatten()
-        .map(|entry| match entry.file_type() {
-            Ok(kind) if kind.is_dir() => directory_bytes(&entry.path()),
-            Ok(_) => entry.metadata().map_or(0, |data| data.len()),
-            Err(_) => 0,
-        })
-        .sum()
 }
 
 // The names of the first release, for programs that use them.

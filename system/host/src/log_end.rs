@@ -1,4 +1,4 @@
-//! The file `log-end`: how far the log was synced, and when by the [cautious time of day](cautious_time_of_day).
+//! The file `log-end`: how far the log was synced, and when by the [cautious time of day](CautiousClock).
 //!
 //! A log whose end is lost looks like a log that was never written further. Its member would have forgotten votes and
 //! acknowledged entries, and could help to elect a leader that lacks them. This file lets the member notice the loss.
@@ -6,12 +6,14 @@
 //! The file is written after a sync of the log, and is not synced itself. Whichever version of it survives a crash is
 //! therefore a lower bound. A missing or torn file proves nothing and is ignored.
 
-use crate::clock::{cautious_time_of_day, resume};
-use quorate_storage::{Disk, Log, WITHOUT_ITS_DATA};
-use std::fs::File;
-use std::os::unix::fs::FileExt;
+use crate::clock::CautiousClock;
+use crate::log_disk::Log;
+use quorate_env::Instant;
+use quorate_env::fs::{self, File, Open};
+use quorate_storage::WITHOUT_ITS_DATA;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 /// The least time between two writes of the file while the log is busy.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -21,6 +23,7 @@ pub struct LogEnd {
     file: File,
     incarnation: u64,
     written_at: Instant,
+    clock: Arc<CautiousClock>,
 }
 
 /// The content of the file, which always has the same length.
@@ -41,9 +44,14 @@ impl LogEnd {
     ///
     /// # Errors
     /// A sentence for the operator: the log is shorter than it was, or the file cannot be opened.
-    pub fn open<D: Disk>(directory: &Path, incarnation: u64, log: &Log<D>) -> Result<Self, String> {
+    pub fn open(
+        directory: &Path,
+        incarnation: u64,
+        log: &Log,
+        clock: Arc<CautiousClock>,
+    ) -> Result<Self, String> {
         let path = directory.join("log-end");
-        let text = std::fs::read_to_string(&path).unwrap_or_default();
+        let text = fs::read_to_string(&path).unwrap_or_default();
         let (found, name) = (log.synced_end(), path.display());
         let (known, millis) = parse(&text, incarnation).unzip();
         if let Some(known) = known.filter(|known| *known > found) {
@@ -54,23 +62,23 @@ impl LogEnd {
             ));
         }
         if let Some(millis) = millis {
-            resume(Duration::from_millis(millis));
+            clock.resume(Duration::from_millis(millis));
         } else if !text.is_empty() {
             tracing::warn!(
                 "{name} cannot be read, so a lost end of the log would not be noticed at this start"
             );
         }
-        let file = File::options().create(true).write(true).truncate(false).open(&path);
+        let file = File::with(&path, if fs::exists(&path) { Open::Update } else { Open::Replace });
         let file = file.map_err(|error| format!("cannot open {name}: {error}"))?;
-        Ok(LogEnd { file, incarnation, written_at: Instant::now() })
+        Ok(LogEnd { file, incarnation, written_at: Instant::now(), clock })
     }
 
     /// Records the end of the log. While the log is busy, most calls do nothing.
-    pub fn record<D: Disk>(&mut self, log: &Log<D>, is_busy: bool) {
+    pub fn record(&mut self, log: &Log, is_busy: bool) {
         if !is_busy || self.written_at.elapsed() >= PAUSE {
             self.written_at = Instant::now();
             // After a failure the file keeps its earlier bound.
-            let millis = cautious_time_of_day().as_millis() as u64;
+            let millis = self.clock.now().as_millis() as u64;
             let _ = self
                 .file
                 .write_all_at(line(self.incarnation, log.synced_end(), millis).as_bytes(), 0);

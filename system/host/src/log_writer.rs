@@ -5,13 +5,17 @@
 
 use crate::apply::Services;
 use crate::inbox::Inbox;
+use crate::log_disk::Log;
 use crate::log_end::LogEnd;
 use quorate_base::{Input, Ticket};
+use quorate_env::Instant;
+use quorate_env::{Mailbox, Next, Thread, Worker};
 use quorate_node::{GroupId, Request, Tagged};
 use quorate_raft as raft;
-use quorate_storage::{Disk, Log, LogError, Record, needs_sync, to_record};
-use std::sync::{Arc, Condvar, Mutex};
-use std::time::{Duration, Instant};
+use quorate_storage::DataDir;
+use quorate_storage::{LogError, Record, needs_sync, to_record};
+use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Notify;
 
 /// Writes that the core hands out, in the order of their tickets.
@@ -58,8 +62,7 @@ impl State {
 /// Writes that wait for the log thread.
 #[derive(Default)]
 pub struct LogQueue {
-    state: Mutex<State>,
-    more: Condvar,
+    state: Arc<Mailbox<State>>,
     space: Notify,
 }
 
@@ -67,37 +70,34 @@ impl LogQueue {
     /// Adds writes.
     pub fn push(&self, mut writes: Writes) {
         let bytes: usize = writes.iter().map(|(_, write)| size(&write.body)).sum();
-        let mut state = self.lock();
-        state.bytes += bytes;
-        if state.writes.is_empty() {
-            state.writes = writes;
-        } else {
-            state.writes.append(&mut writes);
-        }
-        drop(state);
-        self.more.notify_one();
+        self.state.post(|state| {
+            state.bytes += bytes;
+            if state.writes.is_empty() {
+                state.writes = writes;
+            } else {
+                state.writes.append(&mut writes);
+            }
+        });
     }
 
     /// Adds writes of a journal.
     pub fn push_journal(&self, journal: Journal) {
-        let mut state = self.lock();
-        state.bytes += journal.bytes;
-        state.journals.push(journal);
-        drop(state);
-        self.more.notify_one();
+        self.state.post(|state| {
+            state.bytes += journal.bytes;
+            state.journals.push(journal);
+        });
     }
 
     /// Removes a closed group from the log, after all its writes.
     pub fn remove(&self, group: GroupId) {
-        self.lock().removed.push(group);
-        self.more.notify_one();
+        self.state.post(|state| state.removed.push(group));
     }
 
     /// Waits while too many bytes are in flight.
     pub async fn wait_for_space(&self) {
         loop {
             let space = self.space.notified();
-            if self.lock().bytes < MAX_QUEUED_BYTES {
+            if self.state.lock().bytes < MAX_QUEUED_BYTES {
                 return;
             }
             space.await;
@@ -106,36 +106,24 @@ impl LogQueue {
 
     /// Asks the log thread to end when all queued writes are done.
     pub fn stop(&self) {
-        self.lock().stop = true;
-        self.more.notify_one();
+        self.state.post(|state| state.stop = true);
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, State> {
-        self.state.lock().expect("no holder of this lock panics")
-    }
-
-    /// Takes what is queued. Empty after `patience` without anything; `None` when the thread must end.
-    fn take(&self, patience: Duration) -> Option<(Writes, Vec<Journal>, Vec<GroupId>)> {
-        let state = self.lock();
-        let (mut state, _) = self
-            .more
-            .wait_timeout_while(state, patience, |state| state.is_idle() && !state.stop)
-            .expect("no holder of this lock panics");
-        if state.is_idle() && state.stop {
-            return None;
-        }
-        let State { writes, journals, removed, .. } = &mut *state;
-        Some((std::mem::take(writes), std::mem::take(journals), std::mem::take(removed)))
+    /// Takes what is queued. Its bytes count until they are [`done`](LogQueue::done).
+    fn take(&self) -> State {
+        let mut state = self.state.lock();
+        let left = State { bytes: state.bytes, stop: state.stop, ..State::default() };
+        std::mem::replace(&mut *state, left)
     }
 
     /// Lets the core continue after an error, because nothing will be written any more.
     fn abandon(&self) {
-        self.lock().bytes = 0;
+        self.state.lock().bytes = 0;
         self.space.notify_waiters();
     }
 
     fn done(&self, bytes: usize) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let was_full = state.bytes >= MAX_QUEUED_BYTES;
         state.bytes -= bytes;
         drop(state);
@@ -155,90 +143,117 @@ fn size(write: &raft::Write) -> usize {
     }
 }
 
-/// Runs the log thread until the queue is stopped. Any error of the log stops the member.
-pub fn run<D: Disk>(
-    (mut log, mut end): (Log<D>, LogEnd),
+/// The state of the log thread. Any error of the log stops the member.
+struct LogWriter {
+    log: Log,
+    end: LogEnd,
     queue: Arc<LogQueue>,
     inbox: Arc<Inbox>,
-    services: &Services,
-) {
-    let (stats, fatal) = (&services.stats, &services.fatal);
-    let mut rested = false;
-    let mut written = 0;
-    while let Some((writes, journals, removed)) =
-        queue.take(if rested { Duration::MAX } else { IDLE })
-    {
-        stats.log_waits(true);
-        let is_idle = writes.is_empty() && journals.is_empty() && removed.is_empty();
-        let outcome = if is_idle {
-            // The first idle moment records the end of the synced part. After that only the spare segment may
-            // need work, and then nothing until the next write.
-            look_after(&mut log, &inbox, services, &mut rested)
-        } else {
-            rested = false;
-            let bytes = writes.iter().map(|(_, write)| size(&write.body)).sum::<usize>()
-                + journals.iter().map(|journal| journal.bytes).sum::<usize>();
-            let mut outcome = persist(&mut log, writes, journals, &inbox, services);
-            if outcome.is_ok() && !removed.is_empty() {
-                outcome = remove(&mut log, &removed);
-                removed.into_iter().for_each(|group| services.catalogue.removed(group));
-            }
-            stats.log_bytes.add(bytes as u64);
-            queue.done(bytes);
-            written += bytes;
-            if outcome.is_ok() && written >= MAINTAIN_EVERY {
-                written = 0;
-                outcome = look_after(&mut log, &inbox, services, &mut rested);
-            }
-            outcome
-        };
-        stats.log_waits(false);
-        if let Err(error) = outcome {
-            fatal.stop(error.to_string());
-            queue.abandon();
-            return;
+    services: Arc<Services>,
+    /// When the log needs maintenance, unless more writes come; `None` if it needs none.
+    idle_at: Option<Instant>,
+    /// Bytes since the last maintenance.
+    written: usize,
+    /// The lock of the directory is held until the log is closed.
+    _directory: Arc<DataDir>,
+}
+
+/// Starts the log thread, which works until the queue is stopped.
+pub fn start(
+    member: &crate::Member,
+    log: Log,
+    end: LogEnd,
+    directory: Arc<DataDir>,
+) -> std::io::Result<Thread> {
+    let queue = member.stopping.log.clone();
+    let writer = LogWriter {
+        log,
+        end,
+        queue: queue.clone(),
+        inbox: member.inbox.clone(),
+        services: member.services.clone(),
+        idle_at: Some(Instant::now() + IDLE),
+        written: 0,
+        _directory: directory,
+    };
+    quorate_env::worker("log", queue.state.clone(), writer)
+}
+
+impl Worker for LogWriter {
+    fn step(&mut self) -> Next {
+        let work = self.queue.take();
+        let (is_idle, stop) = (work.is_idle(), work.stop);
+        if is_idle && !stop && self.idle_at.is_none_or(|at| at > Instant::now()) {
+            return self.idle_at.map_or(Next::Wait, Next::At);
         }
-        end.record(&log, !is_idle);
+        self.services.stats.log_waits(true);
+        // The first idle moment records the end of the synced part. After that only the spare segment may need work.
+        let outcome = match (is_idle, stop) {
+            (true, false) => self.maintain(),
+            (true, true) => self.log.sync(),
+            (false, false) => self.write(work),
+            (false, true) => self.write(work).and_then(|()| self.log.sync()),
+        };
+        self.services.stats.log_waits(false);
+        if let Err(error) = outcome {
+            self.services.fatal.stop(error.to_string());
+            self.queue.abandon();
+            return Next::End;
+        }
+        self.end.record(&self.log, !is_idle && !stop);
+        if stop { Next::End } else { self.idle_at.map_or(Next::Wait, Next::At) }
     }
-    match log.sync() {
-        Ok(()) => end.record(&log, false),
-        Err(error) => fatal.stop(error.to_string()),
+}
+
+impl LogWriter {
+    fn write(&mut self, State { writes, journals, removed, .. }: State) -> Result<(), LogError> {
+        let LogWriter { log, inbox, services, .. } = self;
+        let bytes = writes.iter().map(|(_, write)| size(&write.body)).sum::<usize>()
+            + journals.iter().map(|journal| journal.bytes).sum::<usize>();
+        persist(log, writes, journals, inbox, services)?;
+        if !removed.is_empty() {
+            remove(log, &removed)?;
+            removed.into_iter().for_each(|group| services.catalogue.removed(group));
+        }
+        services.stats.log_bytes.add(bytes as u64);
+        self.queue.done(bytes);
+        self.written += bytes;
+        if self.written >= MAINTAIN_EVERY {
+            self.maintain()?;
+        }
+        self.idle_at = Some(Instant::now() + IDLE);
+        Ok(())
+    }
+
+    fn maintain(&mut self) -> Result<(), LogError> {
+        let done = self.log.maintain()?;
+        for group in done.to_compact {
+            tracing::debug!(
+                group,
+                "it drops log entries for slow followers, which keep an old segment"
+            );
+            if !self.services.replicas.trim(GroupId(group)) {
+                self.inbox.request(GroupId(group), Request::Trim);
+            }
+        }
+        if done.space_short {
+            tracing::warn!("no space to prepare a log segment: free some, or the member will stop");
+        }
+        (self.written, self.idle_at) = (0, done.more.then(|| Instant::now() + IDLE));
+        Ok(())
     }
 }
 
 /// Removes everything of these groups.
-fn remove<D: Disk>(log: &mut Log<D>, groups: &[GroupId]) -> Result<(), LogError> {
+fn remove(log: &mut Log, groups: &[GroupId]) -> Result<(), LogError> {
     let records: Vec<Record> =
         groups.iter().map(|group| Record::Remove { group: group.0 }).collect();
     log.append(&records)?;
     log.sync()
 }
 
-fn look_after<D: Disk>(
-    log: &mut Log<D>,
-    inbox: &Inbox,
-    services: &Services,
-    rested: &mut bool,
-) -> Result<(), LogError> {
-    let done = log.maintain()?;
-    for group in done.to_compact {
-        tracing::debug!(
-            group,
-            "it drops log entries for slow followers, which keep an old segment"
-        );
-        if !services.replicas.trim(GroupId(group)) {
-            inbox.request(GroupId(group), Request::Trim);
-        }
-    }
-    if done.space_short {
-        tracing::warn!("no space to prepare a log segment: free some, or the member will stop");
-    }
-    *rested = !done.more;
-    Ok(())
-}
-
-fn persist<D: Disk>(
-    log: &mut Log<D>,
+fn persist(
+    log: &mut Log,
     writes: Writes,
     journals: Vec<Journal>,
     inbox: &Inbox,

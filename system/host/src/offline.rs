@@ -27,6 +27,7 @@ use crate::options::{MemberInfo, find_member, restored_cluster_id};
 use crate::{RELEASE, View};
 use keyspaces::Plan;
 use quorate_base::NodeId;
+use quorate_env::fs::{self, File};
 use quorate_node::learning::MemberList;
 use quorate_raft::{LogId, Membership, SnapshotMeta, Write};
 use quorate_storage::engine::{Generations, LsmEngine, Options as EngineOptions};
@@ -38,9 +39,7 @@ use quorate_store::{
     Applier, Importer, Installer, Keyspace, KeyspaceKind, Options as StoreOptions,
 };
 use std::collections::BTreeMap;
-use std::fs::{DirBuilder, File};
 use std::io::{ErrorKind, Read};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 pub use keyspaces::Selection;
@@ -263,11 +262,9 @@ fn say(error: impl std::fmt::Display) -> String {
 
 /// Fails if the directory has any content.
 fn refuse_data(path: &Path) -> Result<(), String> {
-    let found = match std::fs::read_dir(path) {
-        Ok(mut entries) => match entries.next() {
-            None => return Ok(()),
-            Some(_) => "is not empty",
-        },
+    let found = match fs::list(path) {
+        Ok(names) if names.is_empty() => return Ok(()),
+        Ok(_) => "is not empty",
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         Err(error) if error.kind() == ErrorKind::NotADirectory => "is a file",
         Err(error) => return Err(format!("cannot look at {}: {error}", path.display())),
@@ -403,11 +400,11 @@ impl Draft {
         let parent = parent_of(data_dir);
         let cannot =
             |path: &Path, error| format!("cannot create the directory {}: {error}", path.display());
-        std::fs::create_dir_all(parent).map_err(|error| cannot(parent, error))?;
+        fs::create_directories(parent, fs::SHARED).map_err(|error| cannot(parent, error))?;
         let Some(path) = draft_of(data_dir) else {
             return Err(format!("{} is no name for a data directory", data_dir.display()));
         };
-        match DirBuilder::new().mode(0o700).create(&path) {
+        match fs::create_directory(&path, fs::PRIVATE) {
             Ok(()) => Ok(Draft { path, is_named: false }),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => Err(format!(
                 "{} exists: another restore is under way, or one was cut short; if none is, \
@@ -431,7 +428,7 @@ impl Drop for Draft {
     fn drop(&mut self) {
         if !self.is_named {
             // If this fails, the directory keeps its `.restoring` name, and the next restore reports it.
-            let _ = std::fs::remove_dir_all(&self.path);
+            let _ = fs::remove_directory(&self.path);
         }
     }
 }

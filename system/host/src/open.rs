@@ -1,25 +1,25 @@
 //! Opens the data directory of a member: its label, its log and the states of its groups.
 
+use crate::clock::CautiousClock;
 use crate::group::OpenState;
 use crate::identify::{Contents, Identified, identify, lost_label};
+use crate::log_disk::{Log, LogDisk};
 use crate::log_end::LogEnd;
 use crate::peers::KnownPeers;
 use crate::{Descriptors, HostExtensions, HostOptions, MemberInfo, RELEASE, replicas};
 use quorate_node::GroupId;
 use quorate_raft::{Membership, Restored};
 use quorate_storage::engine::{Limits, Resources};
-use quorate_storage::{
-    DataDir, DataDirError, Disk, Log, Meta, Recovered, random_incarnation, restore_groups,
-};
+use quorate_storage::{DataDir, DataDirError, Meta, Recovered, restore_groups};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An opened and checked data directory.
-pub struct Opened<D: Disk> {
+pub struct Opened {
     pub directory: DataDir,
     pub known: Arc<KnownPeers>,
     pub incarnation: u64,
-    pub log: Log<D>,
+    pub log: Log,
     pub log_end: LogEnd,
     /// All groups; group 0 is the first one.
     pub groups: Vec<(GroupId, OpenState, Restored)>,
@@ -29,12 +29,12 @@ pub struct Opened<D: Disk> {
 }
 
 /// Opens the directory, and finds out which member of which cluster this is.
-pub fn open<D: Disk>(
+pub async fn open(
     options: &HostOptions,
     more: &HostExtensions,
     own: &MemberInfo,
-    wrap: impl Fn(quorate_storage::RealDisk) -> D,
-) -> Result<(Opened<D>, Identified), String> {
+    clock: &Arc<CautiousClock>,
+) -> Result<(Opened, Identified), String> {
     let say = |error: &dyn std::fmt::Display| error.to_string();
     let directory = DataDir::open(&options.data_dir).map_err(|e| say(&e))?;
     if let Some(mode) = directory.permissions_too_open() {
@@ -71,11 +71,12 @@ pub fn open<D: Disk>(
             config: config.as_ref(),
             applied,
         },
-    )?;
-    let disk = wrap(directory.log_disk().map_err(|e| say(&e))?);
+    )
+    .await?;
+    let disk = LogDisk::new(directory.log_disk().map_err(|e| say(&e))?, options);
     let (log, recovered, incarnation) =
         open_log(&directory, disk, more, label.as_ref(), own, &identified)?;
-    let log_end = LogEnd::open(directory.path(), incarnation, &log)?;
+    let log_end = LogEnd::open(directory.path(), incarnation, &log, clock.clone())?;
     let state = match state {
         Some(state) => state,
         None => OpenState::open(&directory.state_path(), &resources)?,
@@ -95,18 +96,18 @@ pub fn open<D: Disk>(
 }
 
 /// Opens the log, and labels the directory if its label is missing or old. Returns the incarnation of the directory, too.
-fn open_log<D: Disk>(
+fn open_log(
     directory: &DataDir,
-    disk: D,
+    disk: LogDisk,
     more: &HostExtensions,
     label: Option<&Meta>,
     own: &MemberInfo,
     identified: &Identified,
-) -> Result<(Log<D>, Recovered, u64), String> {
+) -> Result<(Log, Recovered, u64), String> {
     let say = |error: &dyn std::fmt::Display| error.to_string();
     let incarnation = match label {
         Some(label) => label.incarnation,
-        None => random_incarnation().map_err(|e| say(&e))?,
+        None => quorate_env::random(),
     };
     let log_options = more.log(incarnation, label.is_some());
     let (log, recovered) = Log::open(disk, log_options).map_err(|e| say(&e))?;
@@ -124,8 +125,8 @@ fn open_log<D: Disk>(
 }
 
 /// Opens the states of all groups that the log has, and restores their logs. The data of a group without a log was being removed, or never used.
-fn open_groups<D: Disk>(
-    opened: &mut Opened<D>,
+fn open_groups(
+    opened: &mut Opened,
     catalogue: OpenState,
     recovered: &Recovered,
     founders: &Membership,

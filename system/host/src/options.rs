@@ -4,7 +4,6 @@ use quorate_base::NodeId;
 use quorate_node::{Config, GroupId};
 use quorate_raft as raft;
 use quorate_storage::LogOptions;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -56,7 +55,8 @@ pub struct HostOptions {
     /// TLS between members; `None` for unencrypted connections.
     pub peer_tls: Option<crate::PeerTls>,
     /// Bound sockets for connections from peers.
-    pub peer_listeners: Vec<TcpListener>,
+    #[expect(clippy::disallowed_types, reason = "callers bind them")]
+    pub peer_listeners: Vec<std::net::TcpListener>,
     /// See `Config` of the server.
     pub heartbeat_interval: Duration,
     /// See `Config` of the server.

@@ -1,10 +1,11 @@
 //! The table of local commands that wait for their outcomes.
 
 use crate::Failure;
+use quorate_env::Instant;
 use quorate_store::{OpId, Outcome};
 use std::collections::VecDeque;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Resolves when a command was applied, or when its outcome stays unknown.

@@ -3,6 +3,8 @@
 //! A file in the directory of the keyspace's group keeps the quarantine over restarts. If the state of group 0 is wrong, the
 //! catalogue and the users are wrong as well. Then all keyspaces of the member are in quarantine.
 
+use quorate_env::fs;
+use quorate_storage::files;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
@@ -20,7 +22,7 @@ impl Quarantine {
     /// Reads whether the state in this directory is in quarantine.
     pub fn open(state: &Path) -> Quarantine {
         let file = state.with_file_name("quarantine");
-        let is_wrong = file.exists();
+        let is_wrong = fs::exists(&file);
         let is_on = watch::Sender::new(is_wrong);
         Quarantine { file, is_wrong: AtomicBool::new(is_wrong), is_on }
     }
@@ -33,9 +35,8 @@ impl Quarantine {
     /// Notes whether the state of this group is wrong, also for the next start. [`Quarantine::follow`] must come next.
     pub fn set_wrong(&self, is_wrong: bool) {
         let written = match is_wrong {
-            true => std::fs::write(&self.file, b"the state of this member is wrong: replace it\n")
-                .and_then(|()| std::fs::File::open(&self.file)?.sync_all()),
-            false if self.file.exists() => std::fs::remove_file(&self.file),
+            true => files::replace(&self.file, b"the state of this member is wrong: replace it\n"),
+            false if fs::exists(&self.file) => fs::remove_file(&self.file),
             false => Ok(()),
         };
         if let Err(error) = written {

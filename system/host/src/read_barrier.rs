@@ -5,10 +5,11 @@
 
 use crate::Failure;
 use crate::inbox::ReadWaiter;
+use quorate_env::Instant;
 use quorate_node::Freshness;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A local read asks for a read index when the bound for the age of the state is above this, and when no other local read has asked for
 /// as long.

@@ -15,6 +15,7 @@ use crate::apply::decode;
 use crate::group::OpenState;
 use crate::{View, backup};
 use bytes::Bytes;
+use quorate_env::fs::{self, File, Open};
 use quorate_raft::{LogId, Membership, Restored};
 use quorate_storage::engine::{Generations, Limits, LsmEngine, Resources};
 use quorate_storage::{DataDir, Log, LogOptions, Meta, restore_groups};
@@ -22,9 +23,7 @@ use quorate_store::{Applier, DEFAULT_KEYSPACE, Keyspace};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::fs::DirBuilder;
 use std::io::{Error, ErrorKind};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 /// Entries that are applied before the next publication, which frees their events.
@@ -117,9 +116,9 @@ impl Survivor {
     /// As [`rescue`].
     pub fn open(data_dir: &Path, scratch: &Path) -> Result<Survivor, String> {
         let label = data_dir.join("meta");
-        match label.try_exists() {
-            Ok(true) => {}
-            Ok(false) => {
+        match fs::entry(&label) {
+            Ok(_) => {}
+            Err(error) if error.kind() == ErrorKind::NotFound => {
                 return Err(format!(
                     "{} is no data directory of a member: it has no file {}",
                     data_dir.display(),
@@ -226,7 +225,7 @@ struct Copy {
 
 impl Copy {
     fn of(original: &Path, path: &Path) -> Result<Copy, String> {
-        match DirBuilder::new().mode(0o700).create(path) {
+        match fs::create_directory(path, fs::PRIVATE) {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 return Err(format!(
@@ -248,14 +247,14 @@ fn cannot(original: &Path, path: &Path, error: &Error) -> String {
 }
 
 fn copy_tree(from: &Path, to: &Path) -> Result<(), Error> {
-    for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        let target = to.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            DirBuilder::new().mode(0o700).create(&target)?;
-            copy_tree(&entry.path(), &target)?;
+    for name in fs::list(from)? {
+        let (source, target) = (from.join(&name), to.join(name));
+        if let fs::Entry::Directory(_) = fs::entry(&source)? {
+            fs::create_directory(&target, fs::PRIVATE)?;
+            copy_tree(&source, &target)?;
         } else {
-            std::fs::copy(entry.path(), target)?;
+            let mut source = std::io::BufReader::with_capacity(1 << 20, File::open(source)?);
+            std::io::copy(&mut source, &mut File::with(target, Open::New)?)?;
         }
     }
     Ok(())
@@ -264,6 +263,6 @@ fn copy_tree(from: &Path, to: &Path) -> Result<(), Error> {
 impl Drop for Copy {
     fn drop(&mut self) {
         // If this fails, the next rescue reports the leftover directory.
-        let _ = std::fs::remove_dir_all(&self.path);
+        let _ = fs::remove_directory(&self.path);
     }
 }

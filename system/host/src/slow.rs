@@ -3,8 +3,9 @@
 //! When a disk stalls, every request under way is slow. One line per second is enough if it says how many slow
 //! operations it stands for.
 
+use quorate_env::Instant;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Least milliseconds between two warnings.
 const PAUSE: u64 = 1_000;

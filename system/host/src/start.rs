@@ -1,14 +1,14 @@
 //! Starts a member: builds what its threads share, and starts them.
 
-use crate::apply::{self, ApplyQueue, Services};
-use crate::bulk::BulkThread;
-use crate::catalogue::CatalogueThread;
-use crate::clock::Clock;
+use crate::apply::{ApplyQueue, Services};
+use crate::catalogue;
+use crate::clock::{CautiousClock, Clock};
 use crate::core::{Core, LinkContext, Shared};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
 use crate::group::{Groups, OpenState};
 use crate::inbox::Inbox;
+use crate::log_disk::Log;
 use crate::log_end::LogEnd;
 use crate::log_writer;
 use crate::open::{Opened, open};
@@ -18,15 +18,15 @@ use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
 use crate::slow::SlowLog;
 use crate::{Host, HostExtensions, HostOptions, Member, MemberInfo, Stopping, replicas};
 use quorate_base::Dice;
+use quorate_env::net::Listener;
+use quorate_env::{Thread, fs};
 use quorate_node::catalogue::votes_after;
 use quorate_node::{Config, GroupId, Node, Strong};
 use quorate_raft::{Membership, Restored};
-use quorate_storage::{DataDir, Disk, Log, random_incarnation};
+use quorate_storage::DataDir;
 use std::cell::{Cell, RefCell};
-use std::net::TcpListener;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex};
-use std::thread::JoinHandle;
 use tokio::sync::{mpsc, oneshot};
 
 /// Starts a member. Returns when its data is open and its threads run; it may have no connection to its peers yet. Call it
@@ -35,41 +35,44 @@ use tokio::sync::{mpsc, oneshot};
 /// # Errors
 /// One sentence for the operator: the directory is in use, damaged, or belongs to another cluster, or this member took
 /// part in the cluster with another directory.
-pub fn start(options: HostOptions) -> Result<Host, String> {
-    start_with(options, &HostExtensions::default())
+pub fn start(mut options: HostOptions) -> Result<Host, String> {
+    let listeners = options.peer_listeners.drain(..).map(Listener::from).collect();
+    quorate_env::block_on(start_listening(options, HostExtensions::default(), listeners))
 }
 
-/// Like [`start`], with more options.
+/// Like [`start`], with more options and without blocking. Peers connect to `listeners`, and not to the sockets in `options`.
 ///
 /// # Errors
 /// Those of [`start`].
-pub fn start_with(options: HostOptions, more: &HostExtensions) -> Result<Host, String> {
-    if options.unsafe_no_fsync {
-        tracing::warn!("the log is not synced: acknowledged writes can be lost");
-        start_on(options, more, crate::unsynced::Unsynced)
-    } else if let Some(control_file) = options.chaos_disk.clone() {
-        start_on(options, more, move |disk| {
-            crate::delayed::Delayed::new(disk, control_file.clone())
-        })
-    } else {
-        start_on(options, more, |disk| disk)
-    }
+pub async fn start_listening(
+    options: HostOptions,
+    more: HostExtensions,
+    listeners: Vec<Listener>,
+) -> Result<Host, String> {
+    // Opening the data may block for long.
+    let thread = quorate_env::thread("start", move || start_here(options, more, listeners));
+    let started = thread.map_err(|error| error.to_string())?.join().await;
+    started.unwrap_or_else(|| Err("the starting thread ended".to_owned()))
 }
 
-fn start_on<D: Disk>(
+async fn start_here(
     mut options: HostOptions,
-    more: &HostExtensions,
-    wrap: impl Fn(quorate_storage::RealDisk) -> D,
+    more: HostExtensions,
+    listeners: Vec<Listener>,
 ) -> Result<Host, String> {
-    let draft = crate::offline::draft_of(&options.data_dir).filter(|draft| draft.exists());
-    if let Some(draft) = draft.filter(|_| !options.data_dir.join("meta").exists()) {
+    if options.unsafe_no_fsync {
+        tracing::warn!("the log is not synced: acknowledged writes can be lost");
+    }
+    let draft = crate::offline::draft_of(&options.data_dir).filter(|draft| fs::exists(draft));
+    if let Some(draft) = draft.filter(|_| !fs::exists(&options.data_dir.join("meta"))) {
         return Err(format!(
             "{} exists: the restore of this data directory is under way, or was cut short; if it was, remove that directory and restore again",
             draft.display()
         ));
     }
+    let clock = Arc::new(CautiousClock::start());
     let own = find_member(&options.name, &options.members)?;
-    let (opened, identified) = open(&options, more, &own, wrap)?;
+    let (opened, identified) = open(&options, &more, &own, &clock).await?;
     let identity = Identity {
         cluster: identified.cluster,
         id: identified.me.id,
@@ -83,25 +86,26 @@ fn start_on<D: Disk>(
     let flags = std::mem::replace(&mut options.members, identified.members);
     let flag_peers =
         if joins { peers::members_in_flags(&options.name, &flags) } else { Vec::new() };
-    let listeners = std::mem::take(&mut options.peer_listeners);
-    run(options, opened, identity, listeners, flag_peers)
+    run(options, opened, identity, listeners, flag_peers, clock).await
 }
 
 /// Builds the shared state of an opened member, and starts its threads.
-fn run<D: Disk>(
+async fn run(
     options: HostOptions,
-    opened: Opened<D>,
+    opened: Opened,
     identity: Identity,
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Listener>,
     flag_peers: Vec<Peer>,
+    cautious_clock: Arc<CautiousClock>,
 ) -> Result<Host, String> {
     let Opened { directory, known, mut log, log_end, groups: opened, journals, resources, .. } =
         opened;
     let directory = Arc::new(directory);
-    let mut dice = Dice::new(random_incarnation().map_err(|error| error.to_string())?);
+    let mut dice = Dice::new(quorate_env::random());
     let cuts = Arc::<crate::cut::Cuts>::default();
     let services = Arc::new(Services {
         gossip: SharedGossip::new(identity.id, dice.fork(3)),
+        cautious_clock,
         stats: Arc::default(),
         catalogue: Arc::default(),
         calls: Arc::new(crate::peers::calls::Calls::new(cuts.clone())),
@@ -141,17 +145,8 @@ fn run<D: Disk>(
         patience: options.patience,
         stopping: Stopping { log: Arc::default(), apply, bulk, threads },
     });
-
-    let started = |name, thread| {
-        member.stopping.threads.lock().expect("nobody else has it").push((name, thread));
-    };
-    started("core", start_core(core_plan(&member, restored, listeners, flag_peers))?);
-    let bulk = BulkThread { reader: log.reader(), fatal: member.services.fatal.clone() };
-    start_workers(&member, bulk, (log, log_end), &directory)?;
-    let follower = CatalogueThread::new(member.clone(), directory);
-    started("catalogue", spawn("catalogue", move || follower.run())?);
-    let replicas = replicas::Thread::new(member.clone(), Clock::start());
-    started("replicas", spawn("replicas", move || replicas.run())?);
+    let core = start_core(core_plan(&member, restored, listeners, flag_peers)).await?;
+    start_others(&member, core, log, log_end, directory).map_err(|error| error.to_string())?;
     Ok(Host { member, group: catalogue })
 }
 
@@ -159,7 +154,7 @@ fn run<D: Disk>(
 fn core_plan(
     member: &Member,
     groups: Vec<(GroupId, Restored)>,
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Listener>,
     flag_peers: Vec<Peer>,
 ) -> CorePlan {
     let Member { services, stopping, .. } = member;
@@ -210,35 +205,27 @@ fn share(
     Ok((groups, restored))
 }
 
-/// Starts the threads that write the log, apply entries and serve slow followers.
-fn start_workers<D: Disk>(
-    member: &Member,
-    bulk: BulkThread<D>,
-    log: (Log<D>, LogEnd),
-    directory: &Arc<DataDir>,
-) -> Result<(), String> {
-    let Member { stopping, inbox, services, .. } = member;
-    let mut threads = stopping.threads.lock().expect("no holder of this lock panics");
-    for (name, queue) in ["apply", "apply-others"].into_iter().zip(&stopping.apply) {
-        let (queue, services) = (queue.clone(), services.clone());
-        threads.push((name, spawn(name, move || apply::run(queue, services))?));
-    }
-    let queue = stopping.bulk.clone();
-    threads.push(("bulk", spawn("bulk", move || bulk.run(queue))?));
-    let (queue, inbox, services) = (stopping.log.clone(), inbox.clone(), services.clone());
-    let directory = directory.clone();
-    let run = move || {
-        // The lock of the directory is held until the log is closed.
-        let _directory = directory;
-        log_writer::run(log, queue, inbox, &services);
-    };
-    threads.push(("log", spawn("log", run)?));
+/// Starts all threads but the core's, and lists them in the order in which they are stopped.
+fn start_others(
+    member: &Arc<Member>,
+    core: Thread,
+    log: Log,
+    end: LogEnd,
+    directory: Arc<DataDir>,
+) -> std::io::Result<()> {
+    let Member { stopping, services, .. } = &**member;
+    let replicas = replicas::Thread::new(member.clone(), Clock::start());
+    let threads = vec![
+        ("core", core),
+        ("apply", stopping.apply[0].start("apply", services.clone())?),
+        ("apply-others", stopping.apply[1].start("apply-others", services.clone())?),
+        ("bulk", stopping.bulk.start(log.reader(), services.fatal.clone())?),
+        ("log", log_writer::start(member, log, end, directory.clone())?),
+        ("catalogue", catalogue::start(member.clone(), directory)?),
+        ("replicas", quorate_env::thread("replicas", move || replicas.run())?),
+    ];
+    *stopping.threads.lock().expect("no holder of this lock panics") = threads;
     Ok(())
-}
-
-fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, String> {
-    let started = std::thread::Builder::new().name(name.into()).spawn(run);
-    started.map_err(|error| format!("cannot start the {name} thread: {error}"))
 }
 
 /// What the core's thread needs to start.
@@ -250,7 +237,7 @@ struct CorePlan {
     routes: Vec<(String, String)>,
     identity: Identity,
     known: Arc<KnownPeers>,
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Listener>,
     /// For a joining member, the members that its flags name.
     flag_peers: Vec<Peer>,
     responder: Responder,
@@ -260,20 +247,11 @@ struct CorePlan {
 
 /// Starts the core's thread and waits until this member is admitted. With an empty data directory, the other members
 /// must first confirm that it is new.
-fn start_core(plan: CorePlan) -> Result<JoinHandle<()>, String> {
+async fn start_core(plan: CorePlan) -> Result<Thread, String> {
     let (sender, admitted) = oneshot::channel();
-    let run = move || {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        match runtime {
-            Ok(runtime) => {
-                let local = tokio::task::LocalSet::new();
-                local.block_on(&runtime, run_core(plan, sender));
-            }
-            Err(error) => drop(sender.send(Err(error.to_string()))),
-        }
-    };
-    let thread = spawn("core", run)?;
-    match admitted.blocking_recv() {
+    let thread = quorate_env::thread("core", move || run_core(plan, sender));
+    let thread = thread.map_err(|error| error.to_string())?;
+    match admitted.await {
         Ok(Ok(())) => Ok(thread),
         Ok(Err(why)) => Err(why),
         Err(_) => Err("the core thread ended at its start".to_owned()),
@@ -314,9 +292,9 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         active_peers: RefCell::default(),
     });
     for listener in listeners {
-        match tokio::net::TcpListener::from_std(listener) {
+        match listener.acceptor() {
             Ok(listener) => {
-                tokio::task::spawn_local(peers::serve(listener, acceptor.clone()));
+                quorate_env::spawn_local(peers::serve(listener, acceptor.clone()));
             }
             Err(error) => {
                 let _ = admitted.send(Err(error.to_string()));
@@ -344,7 +322,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
     };
     let node = Node::new(groups.into_iter().map(strong).collect());
     if admitted.send(Ok(())).is_ok() {
-        tokio::task::spawn_local(gossip::run(services, acceptor, gossiped));
+        quorate_env::spawn_local(gossip::run(services, acceptor, gossiped));
         let link_context = LinkContext { identity, known };
         Core::new(node, shared, peer_set, link_context).run().await;
     }

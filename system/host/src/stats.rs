@@ -3,11 +3,12 @@
 //! The server chooses the names of the metrics. Here each field says what it counts.
 
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_store::Answer;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A counter.
 #[derive(Default, Debug)]

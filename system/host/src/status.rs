@@ -1,10 +1,12 @@
 //! The status of consensus: the core writes it, and other threads read it without asking the core.
 
+#![allow(clippy::disallowed_types, reason = "the status has a converted `Instant`")]
+
 use crate::Failure;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_raft::{LogId, Membership, Raft, Restored, Role};
 use std::sync::Mutex;
-use std::time::Instant;
 use tokio::sync::watch;
 
 /// The status of a group.
@@ -27,7 +29,7 @@ pub struct Status {
     /// How often the known leader changed.
     pub leader_changes: u64,
     /// When this member last lost its leader, if it knows none.
-    pub leaderless_since: Option<Instant>,
+    pub leaderless_since: Option<std::time::Instant>,
 }
 
 /// The status that the core writes and other threads read.
@@ -52,7 +54,7 @@ impl StatusBoard {
             base_index: restored.base.index,
             connected_peers: Vec::new(),
             leader_changes: 0,
-            leaderless_since: Some(Instant::now()),
+            leaderless_since: Some(Instant::now().into_std()),
         };
         StatusBoard {
             status: Mutex::new(status),
@@ -98,7 +100,7 @@ impl StatusBoard {
             let mut status = self.status.lock().expect("no holder of this lock panics");
             if leader != status.leader {
                 status.leader_changes += u64::from(leader.is_some());
-                status.leaderless_since = leader.is_none().then(Instant::now);
+                status.leaderless_since = leader.is_none().then(|| Instant::now().into_std());
             }
             (status.role, status.term, status.leader) = (role, term, leader);
         }

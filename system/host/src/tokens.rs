@@ -5,10 +5,11 @@
 //! member that restarts, or installs a snapshot of group 0, may lack tokens, and their clients log in again.
 
 use bytes::Bytes;
+use quorate_env::Instant;
 use quorate_store::{Auth, TokenChange};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::watch;
 
 struct Token {

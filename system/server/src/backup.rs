@@ -5,9 +5,9 @@ use crate::cut::{Reader, Responses, Source};
 use crate::{ETCD_VERSION, errors};
 use bytes::Bytes;
 use prost::Message as _;
-use quorate_host::backup::{self, EventualWriter, Stopped};
+use quorate_host::backup::{Blobs, EventualWriter};
 use quorate_host::eventual::{Eventual, Gaps};
-use quorate_host::{Failure, GroupId, Host, View};
+use quorate_host::{Failure, GroupId, Host};
 use quorate_store::PARTITION_LEVEL;
 use quorate_wire::BACKUP_GAPS_METADATA;
 use quorate_wire::native::v1 as pb;
@@ -49,12 +49,19 @@ impl Backup for BackupService {
         };
         let (pace, (sender, receiver)) = (Pace::new(host.clone()), mpsc::channel(1));
         match source {
-            Source::Here(view) => tokio::task::spawn_blocking(move || strong(&view, pace, &sender)),
+            Source::Here(view) => {
+                let message = |blob, remaining_bytes, version| pb::BackupSaveResponse {
+                    blob,
+                    remaining_bytes,
+                    version,
+                };
+                quorate_env::spawn(strong(Blobs::estimated(&view), Some(pace), sender, message))
+            }
             Source::Replicas(replicas) => {
                 let mut gaps =
                     request.metadata().get_bin(BACKUP_GAPS_METADATA).map(|_| Gaps::default());
                 let host = host.clone();
-                tokio::spawn(async move {
+                quorate_env::spawn(async move {
                     let failed = leaderless(&replicas, gaps.as_mut(), pace, &sender).await.err();
                     if let Some(status) = failed.or_else(|| end_with_gaps(&host, &gaps?)) {
                         // The client may have gone away.
@@ -73,19 +80,33 @@ impl Backup for BackupService {
     }
 }
 
-/// Sends the backup of a view. Blocks.
-fn strong(view: &View, mut pace: Pace, sender: &Sender) {
-    let send = |blob, remaining_bytes| {
-        std::thread::sleep(pace.pause());
-        let version = ETCD_VERSION.to_owned();
-        let sent =
-            sender.blocking_send(Ok(pb::BackupSaveResponse { blob, remaining_bytes, version }));
-        pace.resume();
-        sent.map_err(drop)
-    };
-    if let Err(Stopped::State(why)) = backup::write_once(view, send) {
-        // The client may have gone away.
-        let _ = sender.blocking_send(Err(Status::internal(why)));
+/// Sends the backup of a strong keyspace. `message` gets a piece, the number of remaining bytes, and the version of etcd.
+pub async fn strong<T>(
+    mut blobs: Blobs,
+    mut pace: Option<Pace>,
+    sender: mpsc::Sender<Result<T, Status>>,
+    message: fn(Bytes, u64, String) -> T,
+) {
+    loop {
+        let next;
+        if blobs.is_ready() {
+            next = blobs.next();
+        } else {
+            let Ok(read) = quorate_env::blocking(move || (blobs.next(), blobs)).await else {
+                return;
+            };
+            (next, blobs) = read;
+        }
+        let Some(piece) = next else { return };
+        if let Some(pause) = pace.as_mut().map(Pace::pause).filter(|pause| !pause.is_zero()) {
+            tokio::time::sleep(pause).await;
+        }
+        let piece =
+            piece.map(|(blob, remaining)| message(blob, remaining, ETCD_VERSION.to_owned()));
+        if sender.send(piece.map_err(Status::internal)).await.is_err() {
+            return;
+        }
+        pace.iter_mut().for_each(Pace::resume);
     }
 }
 

@@ -196,11 +196,6 @@ pub fn not_audited(why: &str) -> Status {
     ))
 }
 
-/// The operating system returned no random bytes, which tokens need.
-pub fn no_randomness() -> Status {
-    Status::internal("the system gives no random bytes")
-}
-
 /// The key is too long for the state engine. etcd has no such error.
 pub fn key_too_long(bytes: usize, limit: usize) -> Status {
     Status::invalid_argument(format!(

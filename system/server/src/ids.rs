@@ -106,7 +106,7 @@ impl Service {
         let Some(change) = self.ids.issuer().renewal(time_of_day()) else { return };
         let Ok(turn) = self.ids.proposing.clone().try_lock_owned() else { return };
         let (ids, host) = (self.ids.clone(), self.host.clone());
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             // After a failure, a later request proposes again and reports the error.
             drop(timeout_at(Instant::now() + LOG_PATIENCE, ids.propose(&host, change)).await);
             drop(turn);

@@ -18,6 +18,7 @@
 //! outcome into a message. It keeps no state that must survive a restart.
 
 #![forbid(unsafe_code)]
+#![cfg_attr(test, allow(clippy::disallowed_methods, clippy::disallowed_types))]
 // The proof that the future of a call is `Send` reaches from the router down into the state engine.
 #![recursion_limit = "256"]
 
@@ -34,6 +35,7 @@ mod discovery;
 mod errors;
 mod etcd;
 mod extensions;
+pub mod flags;
 mod front;
 mod ids;
 mod keyspace;
@@ -71,6 +73,6 @@ pub use member::corruption::CorruptionChecks;
 pub use member::version::ETCD_VERSION;
 pub use monitor::faults::{LocalCluster, Supervisor};
 pub use quorate_store::{MemberPlaceChange, Retention};
-pub use run::{run, run_with};
+pub use run::{run, run_with, serve};
 pub use serve_error::ServeError;
 pub use trace::{PER_MILLION, TraceOptions};

@@ -4,10 +4,11 @@
 //! unanswered unless its answer arrives, so a client that gives up first teaches the route as much as a failure does.
 
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::Host;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long an unanswered call counts against a member.
 const MEMORY: Duration = Duration::from_secs(30);

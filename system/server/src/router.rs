@@ -90,6 +90,7 @@ impl Router {
                 let host = &keyspace.services.service.host;
                 let mut closed = host.closed();
                 tokio::select! {
+                    biased;
                     response = keyspace.services.serve(request) => response,
                     _ = closed.wait_for(|closed| *closed) => errors::keyspace_closed(host).into_http(),
                 }

@@ -24,7 +24,8 @@ use crate::service::{Limits, Service};
 use crate::services::Services;
 use crate::tls_settings;
 use crate::trace::Tracer;
-use quorate_host::{Host, HostExtensions, HostOptions, PeerTls};
+use quorate_env::net;
+use quorate_host::{HostOptions, PeerTls};
 use quorate_tls::ServerTls;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
@@ -36,9 +37,7 @@ use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::monitor_server::MonitorServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
 use std::io;
-use std::net::TcpListener;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::watch;
 use tonic::service::Routes;
@@ -78,75 +77,91 @@ pub fn run_with(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), ServeError> {
     abort_on_panic();
+    #[expect(clippy::disallowed_methods, reason = "this is the thread of the caller")]
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(cannot_start)?.block_on(serve(config, extensions, stop))
+}
+
+/// Does the same as [`run_with`] as a task, and leaves panics to the caller. A simulator runs its members with this function.
+///
+/// # Errors
+/// See [`run`].
+pub async fn serve(
+    config: Config,
+    extensions: &Extensions,
+    stop: impl Future<Output = ()>,
+) -> Result<(), ServeError> {
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
     let clients = listen_for_clients(&config, extensions)?;
     let dns = discovery::dns::bind(&extensions.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| ServeError::Start(error.to_string()))?;
     let mut stop = std::pin::pin!(stop);
     let tls =
         config.edge.client_tls.as_ref().map(tls_settings::listening).transpose()?.map(Arc::new);
-    let host = runtime.block_on(async {
-        tokio::select! {
-            host = start_host(host_options(&config, peers, peer_tls), extensions.host.clone()) => host.map(Some),
-            error = answer_probes(&clients, tls.clone(), config.edge.handshake_timeout) => {
-                let Err(error) = error;
-                Err(format!("cannot answer probes: {error}"))
-            }
-            () = &mut stop => Ok(None),
+    // A new member waits for its peers for as long as it takes, and `stop` must end that wait.
+    let starting = quorate_host::start_listening(
+        host_options(&config, peer_tls),
+        extensions.host.clone(),
+        peers,
+    );
+    let host = tokio::select! {
+        biased;
+        host = starting => host.map_err(ServeError::Start)?,
+        Err(error) = answer_probes(&clients, tls.clone(), config.edge.handshake_timeout) => {
+            return Err(ServeError::Start(format!("cannot answer probes: {error}")));
         }
-    });
-    let Some(host) = host.map_err(ServeError::Start)? else {
-        tracing::info!("stopped before it had started");
-        return Ok(());
+        () = &mut stop => {
+            tracing::info!("stopped before it had started");
+            return Ok(());
+        }
     };
     let start = |(options, every)| Audit::start(options, host.member_id(), every);
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
     let (tokens, discovery) =
         (config.tokens.clone(), discovery::Shared::new(&config.name, &extensions.discovery, &host));
     let service = Service::new(host.clone(), limits(&config, extensions), tokens, audit, discovery);
-    let service = service.map_err(|error| ServeError::Start(error.to_string()))?;
+    let service = service.map_err(cannot_start)?;
     service.consul.configure(&extensions.consul);
-    runtime.block_on(crate::member::corruption::before_serving(&service, config.corruption));
+    crate::member::corruption::before_serving(&service, config.corruption).await;
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();
     let tracer = tracer.map_err(ServeError::Start)?;
     let health = HealthReporter::new();
-    runtime.block_on(crate::member::ready::not_yet(&health));
-    let servers =
-        serve(&config, extensions, &service, clients, tls, &stopped, tracer.as_ref(), &health)?;
+    crate::member::ready::not_yet(&health).await;
+    let threads = start_threads(
+        &config,
+        extensions,
+        &service,
+        clients,
+        tls,
+        &stopped,
+        tracer.as_ref(),
+        &health,
+    )?;
     discovery::dns::start(&dns, &service, config.client_threads, &stopped)?;
-    let ending = runtime.block_on(async {
-        tokio::select! {
-            () = &mut stop => Ok(()),
-            why = host.failed() => Err(ServeError::Fatal(why)),
-            () = crate::member::periodic::run(&service, &config, extensions, &health) => Ok(()),
-        }
-    });
-    if ending.is_ok() {
-        tracing::info!("stopping");
-        crate::member::notify::stopping();
-        runtime.block_on(crate::member::leadership::hand_over(&host, config.election_timeout));
-        stopping.send_replace(true);
-        service.consul.end_waits();
-        servers.into_iter().for_each(|server| drop(server.join()));
-        if let Some(tracer) = tracer {
-            tracer.stop();
-        }
-        host.stop();
+    tokio::select! {
+        biased;
+        why = host.failed() => return Err(ServeError::Fatal(why)),
+        () = &mut stop => {}
+        () = crate::member::periodic::run(&service, &config, extensions, &health) => {}
     }
-    ending
+    tracing::info!("stopping");
+    crate::member::notify::stopping();
+    crate::member::leadership::hand_over(&host, config.election_timeout).await;
+    stopping.send_replace(true);
+    service.consul.end_waits();
+    for thread in threads {
+        thread.join().await;
+    }
+    if let Some(tracer) = tracer {
+        tracer.stop().await;
+    }
+    host.shut_down().await;
+    Ok(())
 }
 
-/// Starts the host on a thread of its own. A new member waits for its peers for as long as it takes, and `stop` must
-/// end that wait.
-async fn start_host(options: HostOptions, more: HostExtensions) -> Result<Host, String> {
-    let (sender, started) = tokio::sync::oneshot::channel();
-    let start = move || drop(sender.send(quorate_host::start_with(options, &more)));
-    let thread = std::thread::Builder::new().name("start".into()).spawn(start);
-    thread.map_err(|error| error.to_string())?;
-    started.await.unwrap_or_else(|_| Err("the starting thread ended".to_owned()))
+fn cannot_start(error: io::Error) -> ServeError {
+    ServeError::Start(error.to_string())
 }
 
 /// Makes a panic end the process, because a member without its core or log thread must not seem alive. A panic on a thread
@@ -163,14 +178,10 @@ fn abort_on_panic() {
 }
 
 /// Binds all addresses for peers.
-fn listen(urls: &[String], flag: &str) -> Result<Vec<TcpListener>, ServeError> {
+fn listen(urls: &[String], flag: &str) -> Result<Vec<net::Listener>, ServeError> {
     let bind = |url: &String| {
         let address = url.split_once("://").map_or(url.as_str(), |(_, rest)| rest);
-        let bound = TcpListener::bind(address.trim_end_matches('/'));
-        let listener = bound.and_then(|listener| {
-            listener.set_nonblocking(true)?;
-            Ok(listener)
-        });
+        let listener = net::Listener::bind(address.trim_end_matches('/'));
         listener.map_err(|error| ServeError::Start(cannot_listen(url, flag, &error)))
     };
     urls.iter().map(bind).collect()
@@ -207,11 +218,7 @@ pub fn patience(election_timeout: Duration) -> Duration {
     Duration::from_secs(5) + 2 * election_timeout
 }
 
-fn host_options(
-    config: &Config,
-    peer_listeners: Vec<TcpListener>,
-    peer_tls: Option<PeerTls>,
-) -> HostOptions {
+fn host_options(config: &Config, peer_tls: Option<PeerTls>) -> HostOptions {
     HostOptions {
         peer_tls,
         data_dir: config.data_dir.clone(),
@@ -221,7 +228,7 @@ fn host_options(
         joins: config.joins,
         promotes_learners: config.auto_promote_learners,
         peer_routes: config.peer_routes.clone(),
-        peer_listeners,
+        peer_listeners: Vec::new(),
         heartbeat_interval: config.heartbeat_interval,
         election_timeout: config.election_timeout,
         catchup_entries: config.snapshot_catchup_entries,
@@ -259,7 +266,7 @@ fn limits(config: &Config, extensions: &Extensions) -> Limits {
 }
 
 /// Starts the threads that serve clients. Each has its own runtime and accepts connections on every socket.
-fn serve(
+fn start_threads(
     config: &Config,
     extensions: &Extensions,
     service: &Arc<Service>,
@@ -268,8 +275,7 @@ fn serve(
     stopped: &watch::Receiver<bool>,
     tracer: Option<&Arc<Tracer>>,
     health: &HealthReporter,
-) -> Result<Vec<JoinHandle<()>>, ServeError> {
-    let start = |error: &dyn std::fmt::Display| ServeError::Start(error.to_string());
+) -> Result<Vec<quorate_env::Thread>, ServeError> {
     let router = Arc::new(router(config, extensions, service, health).map_err(ServeError::Start)?);
     let count = config.client_threads.max(1);
     let edge = &config.edge;
@@ -278,25 +284,19 @@ fn serve(
         Front::new(service.clone(), metrics.clone(), front_options(config, extensions), tls);
     let mut threads = Vec::new();
     for number in 0..count {
-        let clones = listeners.iter().map(Listener::try_clone);
-        let listeners = clones.collect::<io::Result<Vec<_>>>().map_err(|e| start(&e))?;
         let thread = Thread {
             front: front.clone(),
             router: router.clone(),
             calls: metrics.shard(number),
-            listeners,
+            listeners: listeners.clone(),
             stopped: stopped.clone(),
         };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(|e| start(&e))?;
-        let run = move || {
-            if let Err(error) = runtime.block_on(thread.run()) {
+        let run = async move || {
+            if let Err(error) = thread.run().await {
                 tracing::error!("a client thread ended: {error}");
             }
-            runtime.shutdown_timeout(Duration::from_millis(100));
         };
-        let thread = std::thread::Builder::new().name(format!("client-{number}")).spawn(run);
-        threads.push(thread.map_err(|e| start(&e))?);
+        threads.push(quorate_env::thread(&format!("client-{number}"), run).map_err(cannot_start)?);
     }
     Ok(threads)
 }

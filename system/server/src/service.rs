@@ -6,12 +6,12 @@ use crate::audit::{self, Audit};
 use crate::errors;
 use crate::keyspace::quota::Quota;
 use crate::keyspace::usage::CountedWatcher;
-use crate::large::background_reads::BackgroundReads;
 use crate::large::budget::Budget;
 use crate::member::space::Space;
 use crate::redis::strong;
 use crate::shards::await_release;
 use crate::trace;
+use quorate_env::Background;
 use quorate_host::stats::Counter;
 use quorate_host::{Host, View};
 use quorate_store::proposal::Effect;
@@ -83,7 +83,7 @@ pub struct Service {
     /// Whether a write still fits into the quota and onto the disk.
     pub space: Space,
     /// The threads for long reads.
-    pub background: Arc<BackgroundReads>,
+    pub background: Arc<Background>,
     /// The number of events sent to watchers.
     pub events: Arc<Counter>,
     /// How often calls that wait for locks and elections were woken.
@@ -153,7 +153,7 @@ impl Service {
             budget: Arc::new(budget),
             route: Arc::default(),
             space,
-            background: Arc::new(BackgroundReads::start()?),
+            background: Arc::new(Background::start()?),
             events: Arc::default(),
             queue_wakes: Arc::default(),
             surveys: Arc::default(),
@@ -340,7 +340,7 @@ impl Service {
         caller: Caller,
         action: Action,
     ) -> Result<Outcome, quorate_host::Failure> {
-        let (limit, begun) = (self.limits.max_request_bytes, std::time::Instant::now());
+        let (limit, begun) = (self.limits.max_request_bytes, quorate_env::Instant::now());
         while self.view().shard().has_map() && begun.elapsed() < LOCK_PATIENCE {
             let outcome = self.host.propose(caller.clone(), action.clone(), limit).await?;
             let Err(StoreError::Shard(ShardError::Locked(holder))) = outcome.result else {

@@ -2,11 +2,12 @@
 
 use crate::errors::{canceled, invalid, mismatch, settled};
 use crate::service::Service;
+use quorate_env::Instant;
 use quorate_host::View;
 use quorate_store::{Action, Answer, Caller, Draft, Txn, validate};
 use quorate_wire::failure;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::Mutex;
 use tonic::Status;
 
@@ -56,7 +57,7 @@ impl Service {
             async move {
                 let turn = turn.lock_owned().await;
                 // The thread keeps the turn, also if the client gives up.
-                let work = tokio::task::spawn_blocking(move || (draft(&view, &*change), turn));
+                let work = quorate_env::blocking(move || (draft(&view, &*change), turn));
                 work.await.map_err(|_| not_applied(canceled()))?.0
             }
         };

@@ -20,9 +20,8 @@ use crate::disk::{DiskError, DiskOp};
 use crate::log::GroupId;
 use crate::meta::{Meta, MetaError};
 use crate::real_disk::RealDisk;
-use std::fs::{DirBuilder, File, OpenOptions};
-use std::io::{self, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use quorate_env::fs::{self, Entry, File, Lock};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The directory of all groups but group 0. It is created with the first of them.
@@ -36,16 +35,7 @@ const REMOVED: &str = ".removed";
 pub struct DataDir {
     path: PathBuf,
     disk: RealDisk,
-    /// The lock file, open and locked.
-    lock: File,
-}
-
-/// Releases the lock at once. Closing the file is not enough: a child process that another thread
-/// is just starting has a copy of the descriptor until it executes its program.
-impl Drop for DataDir {
-    fn drop(&mut self) {
-        let _ = self.lock.unlock();
-    }
+    _lock: Lock,
 }
 
 /// A data directory that cannot be used.
@@ -82,10 +72,12 @@ impl DataDir {
         let disk = RealDisk::open(&path)?;
         // The names of the subdirectories must be durable before anything in them is.
         crate::disk::Disk::sync_dir(&disk)?;
-        if let Some(parent) = path.canonicalize().ok().and_then(|p| p.parent().map(PathBuf::from)) {
+        if let Some(parent) =
+            fs::canonicalize(&path).ok().and_then(|p| p.parent().map(PathBuf::from))
+        {
             sync_directory(&parent)?;
         }
-        let directory = DataDir { path, disk, lock };
+        let directory = DataDir { path, disk, _lock: lock };
         for name in directory.group_names()?.iter().filter(|name| name.ends_with(REMOVED)) {
             remove_all(&directory.path.join(GROUPS).join(name))?;
         }
@@ -178,7 +170,7 @@ impl DataDir {
         let removed = self.path.join(GROUPS).join(format!("{group}{REMOVED}"));
         // An earlier removal may have failed halfway.
         remove_all(&removed)?;
-        match std::fs::rename(&path, &removed) {
+        match fs::rename(&path, &removed) {
             Err(source) if source.kind() == io::ErrorKind::NotFound => return Ok(()),
             renamed => renamed.map_err(|source| error(DiskOp::Rename, &path, source))?,
         }
@@ -193,13 +185,10 @@ impl DataDir {
     /// The names in the directory of the groups; none if it does not exist.
     fn group_names(&self) -> Result<Vec<String>, DiskError> {
         let path = self.path.join(GROUPS);
-        let fail = |source| error(DiskOp::List, &path, source);
-        let entries = match std::fs::read_dir(&path) {
-            Err(source) if source.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries.map_err(fail)?,
+        let names = match fs::list(&path) {
+            Err(source) if source.kind() == io::ErrorKind::NotFound => Vec::new(),
+            names => names.map_err(|source| error(DiskOp::List, &path, source))?,
         };
-        let name = |entry: io::Result<std::fs::DirEntry>| entry.map(|entry| entry.file_name());
-        let names = entries.map(name).collect::<io::Result<Vec<_>>>().map_err(fail)?;
         Ok(names.into_iter().filter_map(|name| name.into_string().ok()).collect())
     }
 
@@ -220,24 +209,19 @@ impl DataDir {
     /// The permission bits, if other users than the owner may read or write the directory. The host
     /// warns about them at the start.
     pub fn permissions_too_open(&self) -> Option<u32> {
-        let mode = std::fs::metadata(&self.path).ok()?.permissions().mode() & 0o777;
+        let Ok(Entry::Directory(mode)) = fs::entry(&self.path) else { return None };
         (mode & 0o077 != 0).then_some(mode)
     }
 }
 
 /// The free bytes of a directory's file system for this process; `None` if they are unknown.
 pub fn free_bytes(directory: &Path) -> Option<u64> {
-    let stat = rustix::fs::statvfs(directory).ok()?;
-    Some(stat.f_bavail.saturating_mul(stat.f_frsize))
+    fs::free_bytes(directory).ok()
 }
 
-/// A random number from the operating system, for the incarnation of a new directory.
+/// A random number for the incarnation of a new directory.
 pub fn random_incarnation() -> Result<u64, DiskError> {
-    let path = Path::new("/dev/urandom");
-    let mut bytes = [0; 8];
-    let read = File::open(path).and_then(|mut file| file.read_exact(&mut bytes));
-    read.map_err(|source| error(DiskOp::Read, path, source))?;
-    Ok(u64::from_le_bytes(bytes))
+    Ok(quorate_env::random())
 }
 
 fn error(op: DiskOp, path: &Path, source: io::Error) -> DiskError {
@@ -245,7 +229,7 @@ fn error(op: DiskOp, path: &Path, source: io::Error) -> DiskError {
 }
 
 fn create_private(path: &Path) -> Result<(), DiskError> {
-    let result = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    let result = fs::create_directories(path, fs::PRIVATE);
     result.map_err(|source| error(DiskOp::Create, path, source))
 }
 
@@ -256,33 +240,11 @@ fn sync_directory(path: &Path) -> Result<(), DiskError> {
 
 /// Removes a directory with everything in it, if it exists.
 fn remove_all(path: &Path) -> Result<(), DiskError> {
-    match std::fs::remove_dir_all(path) {
-        Err(source) if source.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed.map_err(|source| error(DiskOp::Remove, path, source)),
-    }
+    fs::remove_directory(path).map_err(|source| error(DiskOp::Remove, path, source))
 }
 
-fn lock(directory: &Path) -> Result<File, DataDirError> {
+fn lock(directory: &Path) -> Result<Lock, DataDirError> {
     let path = directory.join("lock");
-    let fail = |source: io::Error| DataDirError::from(error(DiskOp::Lock, &path, source));
-    let mut options = OpenOptions::new();
-    options.read(true).write(true).create(true).truncate(false).mode(0o600);
-    let mut file = options.open(&path).map_err(fail)?;
-    let operation = rustix::fs::FlockOperation::NonBlockingLockExclusive;
-    match rustix::fs::flock(&file, operation) {
-        Ok(()) => {}
-        Err(rustix::io::Errno::WOULDBLOCK) => {
-            let mut holder = String::new();
-            let read = (&file).take(32).read_to_string(&mut holder);
-            let named = read.is_ok() && holder.trim().parse::<u32>().is_ok();
-            let process = if named { holder.trim().to_owned() } else { "unknown".to_owned() };
-            let path = directory.display().to_string();
-            return Err(DataDirError::InUse { path, process });
-        }
-        Err(errno) => return Err(fail(errno.into())),
-    }
-    file.set_len(0).map_err(fail)?;
-    file.seek(SeekFrom::Start(0)).map_err(fail)?;
-    writeln!(file, "{}", std::process::id()).map_err(fail)?;
-    Ok(file)
+    let locked = fs::lock(&path).map_err(|source| error(DiskOp::Lock, &path, source))?;
+    locked.map_err(|process| DataDirError::InUse { path: directory.display().to_string(), process })
 }

@@ -3,7 +3,7 @@
 //! A crash leaves either the old file or the new one, never a part of it. [`aside`](crate::aside) does the same on a
 //! [`Disk`](crate::Disk), for files that the simulator also writes.
 
-use std::fs::File;
+use quorate_env::fs::{self, File, Open};
 use std::io::{self, Write};
 use std::path::Path;
 
@@ -16,7 +16,7 @@ use std::path::Path;
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut draft = path.as_os_str().to_owned();
     draft.push(".new");
-    let mut file = File::create(&draft)?;
+    let mut file = File::with(&draft, Open::Replace)?;
     file.write_all(bytes)?;
     file.sync_all()?;
     rename(Path::new(&draft), path)
@@ -28,7 +28,7 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// # Errors
 /// When the operating system refuses. It is then unknown which name a crash would leave.
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    std::fs::rename(from, to)?;
+    fs::rename(from, to)?;
     sync_name(to)
 }
 

@@ -1,18 +1,14 @@
-//! Implements [`Disk`] with a directory of the operating system.
+//! Implements [`Disk`] with a directory of the machine.
 //!
 //! It uses positioned reads and writes on shared descriptors, fdatasync for contents, and fsync of
 //! the directory for names. Nothing is memory-mapped: a failing disk must cause an error and not a
 //! signal, and this code must control when pages are written back.
 
 use crate::disk::{Disk, DiskError, DiskOp};
-use std::fs::{File, OpenOptions};
+use quorate_env::fs::{self, Entry, File, Open};
 use std::io;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// The size of the writes that fill a preallocated file with zeros.
-const ZEROS_PIECE: usize = 1 << 20;
 
 /// A directory. Clones refer to the same directory.
 #[derive(Clone, Debug)]
@@ -59,8 +55,10 @@ impl RealDisk {
         DiskError::new(op, self.path(name), source)
     }
 
-    fn wrap(&self, name: &str, file: File) -> RealFile {
-        RealFile { inner: Arc::new(OpenFile { path: self.directory.path.join(name), file }) }
+    fn open_file(&self, op: DiskOp, name: &str, how: Open) -> Result<RealFile, DiskError> {
+        let path = self.directory.path.join(name);
+        let file = File::with(&path, how).map_err(|source| self.error(op, name, source))?;
+        Ok(RealFile { inner: Arc::new(OpenFile { path, file }) })
     }
 }
 
@@ -78,30 +76,15 @@ impl Disk for RealDisk {
     }
 
     fn create(&self, name: &str) -> Result<RealFile, DiskError> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(self.directory.path.join(name))
-            .map_err(|source| self.error(DiskOp::Create, name, source))?;
-        Ok(self.wrap(name, file))
+        self.open_file(DiskOp::Create, name, Open::New)
     }
 
     fn open(&self, name: &str) -> Result<RealFile, DiskError> {
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(self.directory.path.join(name))
-            .map_err(|source| self.error(DiskOp::Open, name, source))?;
-        Ok(self.wrap(name, file))
+        self.open_file(DiskOp::Open, name, Open::Update)
     }
 
     fn len(&self, file: &RealFile) -> Result<u64, DiskError> {
-        match file.inner.file.metadata() {
-            Ok(metadata) => Ok(metadata.len()),
-            Err(source) => Err(file.error(DiskOp::Length, source)),
-        }
+        file.inner.file.length().map_err(|source| file.error(DiskOp::Length, source))
     }
 
     fn read_at(&self, file: &RealFile, offset: u64, buffer: &mut [u8]) -> Result<(), DiskError> {
@@ -124,56 +107,26 @@ impl Disk for RealDisk {
     }
 
     fn allocate(&self, file: &RealFile, length: u64) -> Result<(), DiskError> {
-        let mut offset = self.len(file)?;
-        if offset >= length {
-            return Ok(());
-        }
-        let fail = |source: io::Error| file.error(DiskOp::Allocate, source);
-        reserve(&file.inner.file, offset, length - offset).map_err(fail)?;
-        // The file system marks reserved extents as unwritten, and the first write to each one
-        // changes that metadata. Only written zeros make later syncs cheap.
-        let zeros = vec![0u8; ZEROS_PIECE];
-        while offset < length {
-            let piece = usize::try_from(length - offset).unwrap_or(ZEROS_PIECE).min(ZEROS_PIECE);
-            file.inner.file.write_all_at(&zeros[..piece], offset).map_err(fail)?;
-            offset += piece as u64;
-        }
-        file.inner.file.sync_all().map_err(fail)
+        file.inner.file.allocate(length).map_err(|source| file.error(DiskOp::Allocate, source))
     }
 
     fn rename(&self, from: &str, to: &str) -> Result<(), DiskError> {
         let directory = &self.directory.path;
-        let result = std::fs::rename(directory.join(from), directory.join(to));
+        let result = fs::rename(&directory.join(from), &directory.join(to));
         result.map_err(|source| self.error(DiskOp::Rename, from, source))
     }
 
     fn remove(&self, name: &str) -> Result<(), DiskError> {
-        let result = std::fs::remove_file(self.directory.path.join(name));
+        let result = fs::remove_file(&self.directory.path.join(name));
         result.map_err(|source| self.error(DiskOp::Remove, name, source))
     }
 
     fn list(&self) -> Result<Vec<String>, DiskError> {
-        let fail = |source: io::Error| self.error(DiskOp::List, "", source);
-        let mut names = Vec::new();
-        for entry in std::fs::read_dir(&self.directory.path).map_err(fail)? {
-            let entry = entry.map_err(fail)?;
-            if entry.file_type().map_err(fail)?.is_file() {
-                // A name that is not UTF-8 does not belong to the storage.
-                if let Ok(name) = entry.file_name().into_string() {
-                    names.push(name);
-                }
-            }
-        }
-        names.sort();
-        Ok(names)
-    }
-}
-
-/// Reserves the space before the zeros are written, so that a full disk is detected at once. Does
-/// nothing if the file system cannot reserve space.
-fn reserve(file: &File, offset: u64, length: u64) -> io::Result<()> {
-    match rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), offset, length) {
-        Ok(()) | Err(rustix::io::Errno::OPNOTSUPP) | Err(rustix::io::Errno::NOSYS) => Ok(()),
-        Err(errno) => Err(errno.into()),
+        let directory = &self.directory.path;
+        let names = fs::list(directory).map_err(|source| self.error(DiskOp::List, "", source))?;
+        let is_file =
+            |name: &String| matches!(fs::entry(&directory.join(name)), Ok(Entry::File(_)));
+        // A name that is not UTF-8 does not belong to the storage.
+        Ok(names.into_iter().filter_map(|name| name.into_string().ok()).filter(is_file).collect())
     }
 }

@@ -1,27 +1,21 @@
 //! `quorate serve`: runs one member, with the flags of etcd.
 //!
-//! `quorate-flags` lists all flags and merges the command line, the environment and a configuration file. [`build`]
+//! `quorate-flags` lists all flags and merges the command line, the environment and a configuration file. [`flags`]
 //! checks the settings and builds the configuration, [`logging`] and [`process`] prepare the process, and then the
 //! server takes over.
 
-mod build;
-mod discovery;
-mod edge;
-mod extensions;
-mod gates;
 mod local;
 mod logging;
 mod memory;
-mod place;
 mod print;
 mod process;
-mod tokens;
 
 use std::io::Write;
 use std::process::ExitCode;
 
 pub use quorate_flags::FlagError;
 use quorate_flags::{arguments, settings, table, value};
+use quorate_server::flags;
 use rustix::process::Pid;
 use tracing::{error, warn};
 
@@ -68,22 +62,13 @@ fn prepare(arguments: &[String]) -> Result<Prepared, FlagError> {
     if settings.is("print-config") {
         return Ok(Prepared::Print(print::config(&settings)));
     }
-    let config = build::config(&settings)?;
-    extensions::of(&settings)?;
-    warnings.extend(gates::warnings(&settings));
+    let config = flags::config(&settings)?;
+    flags::extensions(&settings)?;
+    warnings.extend(flags::warnings(&settings));
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     let unknown = unrecognized(names).into_iter();
     warnings.extend(unknown.map(|name| format!("unrecognized environment variable {name}")));
     Ok(Prepared::Run(Box::new((settings, config, warnings))))
-}
-
-/// The configuration of a member with these flags, whatever the environment says.
-///
-/// # Errors
-/// The errors of `quorate serve`.
-pub fn described_by(flags: &[String]) -> Result<quorate_server::Config, FlagError> {
-    let (settings, _) = Settings::gather(arguments::parse(flags)?, &|_| None)?;
-    build::config(&settings)
 }
 
 fn run(settings: &Settings, mut config: quorate_server::Config, warnings: &[String]) -> ExitCode {
@@ -121,7 +106,10 @@ fn run(settings: &Settings, mut config: quorate_server::Config, warnings: &[Stri
         Ok(signals) => signals,
         Err(error) => return failed(&format!("cannot listen for signals: {error}")),
     };
-    let extensions = extensions::of(settings).expect("checked with the other settings");
+    let mut extensions = flags::extensions(settings).expect("checked with the other settings");
+    // This path names the running binary even after an upgrade has replaced its file.
+    extensions.laboratory = extensions.dashboard.then(|| "/proc/self/exe".into());
+    extensions.local_cluster = local::of(settings);
     match quorate_server::run_with(config, &extensions, signals.first()) {
         Ok(()) => signals.number().map_or(ExitCode::SUCCESS, process::end_by_signal),
         Err(error) => failed(&error.to_string()),

@@ -272,6 +272,7 @@ impl OwnedSession {
     /// Resolves when `cancel` does, or when the lease has ended.
     async fn stopped(&self, cancel: impl Future<Output = ()>) -> SyncError {
         tokio::select! {
+            biased;
             () = cancel => SyncError::Cancelled,
             () = self.session.ended() => SyncError::Lost,
         }

@@ -12,6 +12,7 @@ use crate::fatal::Fatal;
 use crate::group::Group;
 use crate::slow::SlowLog;
 use crate::stats::Stats;
+use quorate_env::Instant;
 use quorate_node::{GroupId, LeaseChange, Request, seats};
 use quorate_raft::{self as raft, Entry, Membership};
 use quorate_storage::engine::LsmEngine;
@@ -22,7 +23,7 @@ use quorate_store::{
 };
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Most entries applied before a view is published, so that reads and responses do not wait long.
 const MAX_BATCH: usize = 2_048;
@@ -34,6 +35,8 @@ const QUIET_SYNC: Duration = Duration::from_secs(10);
 pub struct Services {
     /// Which members do not answer.
     pub gossip: crate::gossip::SharedGossip,
+    /// The time of day for work that removes data.
+    pub cautious_clock: Arc<crate::clock::CautiousClock>,
     /// The counters of this member.
     pub stats: Arc<Stats>,
     /// Wakes the thread that follows the catalogue.

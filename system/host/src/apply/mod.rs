@@ -7,13 +7,15 @@ mod group;
 
 pub use group::{GroupApplier, Services, decode};
 
+use quorate_env::Instant;
+use quorate_env::{Mailbox, Next, Thread, Worker};
 use quorate_node::GroupId;
 use quorate_raft::{Entry, SnapshotMeta};
 use quorate_storage::engine::OpenGeneration;
 use quorate_store::EngineError;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Condvar, Mutex};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 /// How long the thread sleeps when no entry is committed.
 const IDLE: Duration = Duration::from_millis(100);
@@ -46,19 +48,18 @@ struct Queue {
 /// applied.
 #[derive(Default)]
 pub struct ApplyQueue {
-    queue: Mutex<Queue>,
-    more: Condvar,
+    queue: Arc<Mailbox<Queue>>,
 }
 
 impl ApplyQueue {
     /// Gives the thread another group. Call it before the group's first entries.
     pub fn open(&self, group: GroupApplier) {
-        self.change(|queue| queue.opened.push(group));
+        self.queue.post(|queue| queue.opened.push(group));
     }
 
     /// Takes a group away from the thread, with all its entries.
     pub fn close(&self, group: GroupId) {
-        self.change(|queue| {
+        self.queue.post(|queue| {
             queue.work.remove(&group);
             queue.closed.push(group);
         });
@@ -66,7 +67,7 @@ impl ApplyQueue {
 
     /// Adds committed entries.
     pub fn push(&self, group: GroupId, mut entries: Vec<Entry>) {
-        self.change(|queue| {
+        self.queue.post(|queue| {
             let work = queue.work.entry(group).or_default();
             if work.entries.is_empty() {
                 work.entries = entries;
@@ -78,52 +79,58 @@ impl ApplyQueue {
 
     /// Queues a received state. Consensus hands out no entries until the state is installed.
     pub fn replace(&self, group: GroupId, replacement: Replacement) {
-        self.change(|queue| queue.work.entry(group).or_default().replacement = Some(replacement));
+        self.queue
+            .post(|queue| queue.work.entry(group).or_default().replacement = Some(replacement));
     }
 
     /// Asks for a sync of the state.
     pub fn sync(&self, group: GroupId) {
-        self.change(|queue| queue.work.entry(group).or_default().sync = true);
+        self.queue.post(|queue| queue.work.entry(group).or_default().sync = true);
     }
 
     /// Asks the thread to end when all queued entries are applied.
     pub fn stop(&self) {
-        self.change(|queue| queue.stop = true);
+        self.queue.post(|queue| queue.stop = true);
     }
 
-    fn change(&self, change: impl FnOnce(&mut Queue)) {
-        change(&mut self.queue.lock().expect("no holder of this lock panics"));
-        self.more.notify_one();
-    }
-
-    fn take(&self, patience: Duration) -> Queue {
-        let idle = |queue: &mut Queue| {
-            let Queue { opened, closed, work, stop } = queue;
-            opened.is_empty() && closed.is_empty() && work.is_empty() && !*stop
+    /// Starts the thread, which applies entries until the queue is stopped.
+    pub fn start(&self, name: &str, services: Arc<Services>) -> std::io::Result<Thread> {
+        let thread = ApplyThread {
+            queue: self.queue.clone(),
+            services,
+            groups: BTreeMap::new(),
+            sweeping: BTreeSet::new(),
+            tended_at: Instant::now(),
         };
-        let queue = self.queue.lock().expect("no holder of this lock panics");
-        let wait = self.more.wait_timeout_while(queue, patience, idle);
-        let (mut queue, _) = wait.expect("no holder of this lock panics");
+        quorate_env::worker(name, self.queue.clone(), thread)
+    }
+}
+
+/// The state of an apply thread. An engine error stops the member.
+struct ApplyThread {
+    queue: Arc<Mailbox<Queue>>,
+    services: Arc<Services>,
+    groups: BTreeMap<GroupId, GroupApplier>,
+    /// The groups in which a compaction removes old versions.
+    sweeping: BTreeSet<GroupId>,
+    tended_at: Instant,
+}
+
+impl Worker for ApplyThread {
+    fn step(&mut self) -> Next {
+        let queue = std::mem::take(&mut *self.queue.lock());
         let stop = queue.stop;
-        Queue { stop, ..std::mem::take(&mut *queue) }
+        match self.serve(queue).map_err(|error| self.services.fatal.stop(error.to_string())) {
+            Ok(()) if !stop && self.sweeping.is_empty() => Next::At(self.tended_at + IDLE),
+            Ok(()) if !stop => Next::At(Instant::now()),
+            Ok(()) | Err(()) => Next::End,
+        }
     }
 }
 
-/// Applies entries until the queue is stopped. An engine error stops the member.
-pub fn run(queue: Arc<ApplyQueue>, services: Arc<Services>) {
-    if let Err(error) = serve(&queue, &services) {
-        services.fatal.stop(error.to_string());
-    }
-}
-
-fn serve(queue: &ApplyQueue, services: &Services) -> Result<(), EngineError> {
-    let mut groups: BTreeMap<GroupId, GroupApplier> = BTreeMap::new();
-    // The groups in which a compaction removes old versions.
-    let mut sweeping = BTreeSet::new();
-    let mut tended_at = Instant::now();
-    loop {
-        let Queue { opened, closed, work, stop } =
-            queue.take(if sweeping.is_empty() { IDLE } else { Duration::ZERO });
+impl ApplyThread {
+    fn serve(&mut self, Queue { opened, closed, work, .. }: Queue) -> Result<(), EngineError> {
+        let ApplyThread { groups, sweeping, services, .. } = self;
         for mut group in opened {
             group.begin()?;
             sweeping.extend(group.is_sweeping().then(|| group.id()));
@@ -146,17 +153,15 @@ fn serve(queue: &ApplyQueue, services: &Services) -> Result<(), EngineError> {
             services.catalogue.closed(id);
         }
         // One step between batches: a compaction must end even if the member is always busy.
-        for id in std::mem::take(&mut sweeping) {
+        for id in std::mem::take(sweeping) {
             let Some(group) = groups.get_mut(&id) else { continue };
             group.sweep()?;
             sweeping.extend(group.is_sweeping().then_some(id));
         }
-        if tended_at.elapsed() >= IDLE {
-            tended_at = Instant::now();
+        if self.tended_at.elapsed() >= IDLE {
+            self.tended_at = Instant::now();
             groups.values_mut().try_for_each(GroupApplier::tend)?;
         }
-        if stop {
-            return Ok(());
-        }
+        Ok(())
     }
 }

@@ -6,6 +6,7 @@ use super::cluster::{format_of, layers_of};
 use super::{BackupError, BackupFile, CHECKSUM, ClusterFile, IncrementWriter};
 use super::{Progress, SavedKeyspace, hexadecimal};
 use bytes::{Buf, BufMut, Bytes};
+use quorate_env::fs;
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -71,7 +72,10 @@ impl ClusterFile {
         let Some((sum, base)) = self.contents()?.1.base else { return Ok(None) };
         let beside = self.0.path.with_file_name(base.file_name().unwrap_or_default());
         let mut what = "that file is missing: put it into the same directory".to_owned();
-        for path in [&beside, &base].into_iter().filter(|path| path.is_file()) {
+        for path in [&beside, &base]
+            .into_iter()
+            .filter(|path| matches!(fs::entry(path), Ok(fs::Entry::File(_))))
+        {
             if let Ok(mut file) = ClusterFile::open(path)
                 && file.0.recorded_sum()? == sum
             {
@@ -112,7 +116,7 @@ impl Base {
         let mut file = ClusterFile::open(path).map_err(say)?;
         let sum = file.verify(progress).map_err(say)?;
         let files = [path.to_owned()].into_iter().chain(file.needs().map_err(say)?);
-        let files = files.map(std::fs::canonicalize).collect::<Result<Vec<_>, _>>();
+        let files = files.map(|file| fs::canonicalize(&file)).collect::<Result<Vec<_>, _>>();
         let files = files.map_err(|error| format!("cannot read {name}: {error}"))?;
         if files.len() > MAX_INCREMENTS {
             return Err(format!(

@@ -62,54 +62,106 @@ pub enum Stopped {
     State(String),
 }
 
-/// Cuts the written bytes into blobs and computes their checksum.
-struct Writer<S> {
-    send: S,
-    sum: Sha256,
+/// The pieces of a backup, each with the number of bytes between it and the checksum. The last piece is the checksum. An error is that of
+/// the state engine. Taking a piece may read the disk.
+pub struct Blobs {
+    view: View,
+    /// Where the next chunk begins; `None` after the last one.
+    cursor: Option<Option<Bytes>>,
+    /// `None` after the last piece.
+    sum: Option<Sha256>,
     waiting: BytesMut,
     written: u64,
-    /// Bytes of content, padding included.
     total: u64,
 }
 
-impl<S: FnMut(Bytes, u64) -> Result<(), ()>> Writer<S> {
-    fn write(&mut self, bytes: &[u8]) -> Result<(), Stopped> {
-        self.sum.update(bytes);
-        self.waiting.put_slice(bytes);
-        while self.waiting.len() >= BLOB_BYTES {
-            let blob = self.waiting.split_to(BLOB_BYTES).freeze();
-            self.blob(blob)?;
+impl Blobs {
+    /// Reads the state once for its length. Blocks.
+    ///
+    /// # Errors
+    /// When the state cannot be read.
+    pub fn measured(view: &View) -> Result<Blobs, String> {
+        let (mut first, mut length) = (Blobs::estimated(view), MAGIC.len());
+        while let Some(chunk) = first.chunk()? {
+            length += 4 + chunk.len();
+        }
+        Ok(Blobs::of_length(view, length))
+    }
+
+    /// A backup in one pass. The numbers of remaining bytes are only estimates.
+    pub fn estimated(view: &View) -> Blobs {
+        Blobs::of_length(view, (view.size().total + 16 * view.keys()) as usize)
+    }
+
+    fn of_length(view: &View, length: usize) -> Blobs {
+        let (sum, total) = (Some(Sha256::new()), length.next_multiple_of(BLOCK) as u64);
+        Blobs {
+            view: view.clone(),
+            cursor: Some(None),
+            sum,
+            waiting: MAGIC.into(),
+            written: 0,
+            total,
+        }
+    }
+
+    /// True if the next piece needs no read.
+    pub fn is_ready(&self) -> bool {
+        self.waiting.len() >= BLOB_BYTES || self.cursor.is_none()
+    }
+
+    fn chunk(&mut self) -> Result<Option<Bytes>, String> {
+        let Some(after) = self.cursor.take() else { return Ok(None) };
+        let chunk =
+            self.view.chunk(after.as_deref(), CHUNK_BYTES).map_err(|error| error.to_string())?;
+        self.cursor = (!chunk.done).then_some(Some(chunk.cursor));
+        Ok(Some(chunk.data))
+    }
+
+    fn fill(&mut self) -> Result<(), String> {
+        while !self.is_ready()
+            && let Some(chunk) = self.chunk()?
+        {
+            self.waiting.put_u32_le(chunk.len() as u32);
+            self.waiting.put_slice(&chunk);
+            if self.cursor.is_none() {
+                let so_far = self.written as usize + self.waiting.len();
+                self.waiting.put_bytes(0, so_far.next_multiple_of(BLOCK) - so_far);
+            }
         }
         Ok(())
     }
 
-    fn blob(&mut self, blob: Bytes) -> Result<(), Stopped> {
-        self.written += blob.len() as u64;
-        (self.send)(blob, self.total.saturating_sub(self.written)).map_err(|()| Stopped::Reader)
-    }
-
-    fn finish(mut self) -> Result<(), Stopped> {
-        let so_far = self.written as usize + self.waiting.len();
-        let padding = vec![0; so_far.next_multiple_of(BLOCK) - so_far];
-        self.write(&padding)?;
-        let rest = self.waiting.split().freeze();
-        if !rest.is_empty() {
-            self.blob(rest)?;
+    fn send(self, mut send: impl FnMut(Bytes, u64) -> Result<(), ()>) -> Result<(), Stopped> {
+        for piece in self {
+            let (blob, remaining) = piece.map_err(Stopped::State)?;
+            send(blob, remaining).map_err(|()| Stopped::Reader)?;
         }
-        let sum = Bytes::copy_from_slice(&self.sum.finalize());
-        (self.send)(sum, 0).map_err(|()| Stopped::Reader)
+        Ok(())
+    }
+}
+
+impl Iterator for Blobs {
+    type Item = Result<(Bytes, u64), String>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        let mut sum = self.sum.take()?;
+        Some(self.fill().map(|()| {
+            if self.waiting.is_empty() {
+                return (Bytes::copy_from_slice(&sum.finalize()), 0);
+            }
+            let blob = self.waiting.split_to(BLOB_BYTES.min(self.waiting.len())).freeze();
+            sum.update(&blob);
+            (self.sum, self.written) = (Some(sum), self.written + blob.len() as u64);
+            (blob, self.total.saturating_sub(self.written))
+        }))
     }
 }
 
 /// Writes a backup of the view. `send` takes blobs in order, each with the number of content bytes that
 /// still follow. The state is read twice, first to compute its size, so that it is never in memory as a whole.
 pub fn write(view: &View, send: impl FnMut(Bytes, u64) -> Result<(), ()>) -> Result<(), Stopped> {
-    let mut length = MAGIC.len();
-    each_chunk(view, |chunk| {
-        length += 4 + chunk.len();
-        Ok(())
-    })?;
-    write_of_length(view, length, send)
+    Blobs::measured(view).map_err(Stopped::State)?.send(send)
 }
 
 /// Writes a backup of the view in one pass. The numbers that `send` gets are only estimates.
@@ -117,42 +169,5 @@ pub fn write_once(
     view: &View,
     send: impl FnMut(Bytes, u64) -> Result<(), ()>,
 ) -> Result<(), Stopped> {
-    write_of_length(view, (view.size().total + 16 * view.keys()) as usize, send)
-}
-
-fn write_of_length(
-    view: &View,
-    length: usize,
-    send: impl FnMut(Bytes, u64) -> Result<(), ()>,
-) -> Result<(), Stopped> {
-    let mut writer = Writer {
-        send,
-        sum: Sha256::new(),
-        waiting: BytesMut::new(),
-        written: 0,
-        total: length.next_multiple_of(BLOCK) as u64,
-    };
-    writer.write(MAGIC)?;
-    each_chunk(view, |chunk| {
-        writer.write(&(chunk.len() as u32).to_le_bytes())?;
-        writer.write(&chunk)
-    })?;
-    writer.finish()
-}
-
-fn each_chunk(
-    view: &View,
-    mut take: impl FnMut(Bytes) -> Result<(), Stopped>,
-) -> Result<(), Stopped> {
-    let mut after: Option<Bytes> = None;
-    loop {
-        let chunk = view.chunk(after.as_deref(), CHUNK_BYTES);
-        let chunk = chunk.map_err(|error| Stopped::State(error.to_string()))?;
-        let done = chunk.done;
-        take(chunk.data)?;
-        if done {
-            return Ok(());
-        }
-        after = Some(chunk.cursor);
-    }
+    Blobs::estimated(view).send(send)
 }

@@ -7,9 +7,9 @@
 use super::increment::{Layer, Records, sum_of};
 use super::{BLOCK, CHECKSUM, MAGIC};
 use bytes::Bytes;
+use quorate_env::fs::{self, Entry, File};
 use quorate_store::{InstallError, Summary, Survey};
 use sha2::{Digest, Sha256};
-use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
@@ -108,11 +108,10 @@ impl BackupFile {
     pub(super) fn open_as(path: &Path, magics: &[&[u8]]) -> Result<BackupFile, BackupError> {
         let fail = |source| BackupError::Io { path: path.to_path_buf(), source };
         let other = |what| BackupError::NotABackup { path: path.to_path_buf(), what };
-        let mut file = File::open(path).map_err(fail)?;
-        let data = file.metadata().map_err(fail)?;
-        if !data.is_file() {
+        let Entry::File(length) = fs::entry(path).map_err(fail)? else {
             return Err(other("it is not a regular file"));
-        }
+        };
+        let mut file = File::open(path).map_err(fail)?;
         let mut head = Vec::new();
         (&mut file).take(BLOCK as u64).read_to_end(&mut head).map_err(fail)?;
         if !magics.iter().any(|magic| head.starts_with(magic)) {
@@ -121,11 +120,11 @@ impl BackupFile {
                 false => "its first bytes are not those of one, nor of a snapshot of etcd",
             }));
         }
-        if data.len() < (BLOCK + CHECKSUM) as u64 {
-            let what = format!("it was cut short after {} bytes", data.len());
+        if length < (BLOCK + CHECKSUM) as u64 {
+            let what = format!("it was cut short after {length} bytes");
             return Err(BackupError::Malformed { path: path.to_path_buf(), what });
         }
-        BackupFile::part(path, 0, data.len())
+        BackupFile::part(path, 0, length)
     }
 
     /// The backup in a part of a file. Its length includes the checksum.

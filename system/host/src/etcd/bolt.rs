@@ -17,9 +17,8 @@
 //! against the file. A walk that visits more pages than there are is in a cycle, and fails.
 
 use bytes::Bytes;
-use std::fs::File;
+use quorate_env::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
 
 /// The number at the beginning of a meta page.
 pub const MAGIC: u32 = 0xED0C_DAED;

@@ -20,11 +20,11 @@ use crate::backup::{BLOCK, BackupError, CHECKSUM, Progress, hexadecimal};
 use bolt::{Bolt, BoltError};
 use bytes::{Buf, Bytes};
 use prost::Message;
+use quorate_env::fs::File;
 use quorate_store::{Applier, Engine, Importer, KeyValue, Lease};
 use quorate_wire::etcd::mvccpb;
 use quorate_wire::etcd_file::LeaseRecord;
 use sha2::{Digest, Sha256};
-use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
@@ -77,11 +77,11 @@ impl EtcdFile {
     pub fn open(path: &Path) -> Result<EtcdFile, BackupError> {
         let io = |source| BackupError::Io { path: path.to_path_buf(), source };
         let file = File::open(path).map_err(io)?;
-        let size = file.metadata().map_err(io)?.len();
+        let size = file.length().map_err(io)?;
         // The database has whole pages, so a remainder of this size is the checksum.
         let content =
             if size % BLOCK as u64 == CHECKSUM as u64 { size - CHECKSUM as u64 } else { size };
-        let bolt = Bolt::open(file.try_clone().map_err(io)?, content);
+        let bolt = Bolt::open(File::open(path).map_err(io)?, content);
         let bolt = bolt.map_err(|error| damaged(path, &error))?;
         Ok(EtcdFile { path: path.to_path_buf(), file, bolt, size, content })
     }

@@ -4,7 +4,7 @@ mod rule;
 mod scan;
 mod whole;
 
-pub use crate::clock::time_of_day;
+pub use quorate_env::time_of_day;
 pub use quorate_eventual::{
     Answer, ExpireIf, Expiry, Kind, MAX_REPLICAS, OnlyIf, Operation, Refusal, SerialAnswer,
     SerialOperation, Value,

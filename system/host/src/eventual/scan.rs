@@ -125,7 +125,10 @@ impl Eventual {
         let needed = if self.quorums.0 > needed { needed / 2 + 1 } else { needed };
         let mut answers = JoinSet::new();
         for owner in owners.serving().filter(|owner| !self.replicas.is_suspected(*owner)) {
-            answers.spawn(Waiting::told(self.begin(Some(owner), start.clone(), ask.clone())?));
+            quorate_env::spawn_in(
+                &mut answers,
+                Waiting::told(self.begin(Some(owner), start.clone(), ask.clone())?),
+            );
         }
         let (mut merged, mut answered) = (BTreeMap::<Bytes, KeyState<Value>>::new(), 0);
         while answered < needed

@@ -11,6 +11,7 @@ use crate::replicas;
 use crate::stats::Stats;
 use bytes::BytesMut;
 use quorate_base::{Input, NodeId};
+use quorate_env::net::{self, Stream};
 use quorate_node::learning::{AnswerPolicy, teaches};
 use quorate_node::{Admission, GroupId, IncomingPeer, Message, Request};
 use quorate_raft as raft;
@@ -24,7 +25,6 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, warn};
 
@@ -86,17 +86,18 @@ pub struct ActivePeer {
 }
 
 /// Accepts connections from peers until the core ends.
-pub async fn serve(listener: TcpListener, acceptor: Rc<Acceptor>) {
+pub async fn serve(listener: net::Acceptor, acceptor: Rc<Acceptor>) {
     let half_open = HalfOpen::new(crate::Descriptors::of_process().greetings);
     loop {
         match listener.accept().await {
-            Ok((stream, from)) => {
+            Ok(stream) => {
+                let (_, from) = stream.addresses();
                 let acceptor = acceptor.clone();
                 let place = half_open.enter();
                 let number = place.number();
-                let task = tokio::task::spawn_local(async move {
+                let task = quorate_env::spawn_local(async move {
                     if let Err(error) = acceptor.handle_connection(stream, place).await {
-                        debug!(%from, "peer connection ended: {error}");
+                        debug!(?from, "peer connection ended: {error}");
                     }
                 });
                 half_open.tell(number, task.abort_handle());
@@ -111,7 +112,7 @@ pub async fn serve(listener: TcpListener, acceptor: Rc<Acceptor>) {
 }
 
 impl Acceptor {
-    async fn handle_connection(&self, stream: TcpStream, place: Place) -> io::Result<()> {
+    async fn handle_connection(&self, stream: Stream, place: Place) -> io::Result<()> {
         // The buffer is small until the sender is known, because anybody can open a connection.
         let mut buffer = BytesMut::with_capacity(GREETING_BUFFER);
         let greeting = async {

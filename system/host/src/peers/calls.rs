@@ -13,7 +13,6 @@ use quorate_wire::peer::{MAX_FRAME, get_frame, put_framed};
 use std::collections::HashMap;
 use std::io;
 use std::sync::{Arc, Mutex};
-use std::thread::ThreadId;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
 
@@ -57,7 +56,7 @@ impl IncomingCall {
 pub struct Calls {
     cuts: Arc<Cuts>,
     /// Each thread has its own connection to a member, so that a call wakes no other thread.
-    connections: Mutex<HashMap<(NodeId, ThreadId), mpsc::Sender<Outgoing>>>,
+    connections: Mutex<HashMap<(NodeId, u64), mpsc::Sender<Outgoing>>>,
     incoming: mpsc::Sender<IncomingCall>,
     receiver: Mutex<Option<mpsc::Receiver<IncomingCall>>>,
 }
@@ -95,14 +94,14 @@ impl crate::Host {
     }
 
     fn connection(&self, member: NodeId) -> Option<mpsc::Sender<Outgoing>> {
-        let key = (member, std::thread::current().id());
+        let key = (member, quorate_env::thread_id());
         let mut all = self.member.services.calls.connections.lock().expect("no holder panics");
         if let Some(open) = all.get(&key).filter(|sender| !sender.is_closed()) {
             return Some(open.clone());
         }
         let peer = self.peer(self.members().into_iter().find(|other| other.id == member)?);
         let (sender, requests) = mpsc::channel(QUEUE);
-        tokio::spawn(connect(
+        quorate_env::spawn(connect(
             peer,
             self.member.identity.clone(),
             self.member.services.cuts.clone(),
@@ -159,6 +158,7 @@ async fn send_requests(
         std::future::ready(())
     };
     tokio::select! {
+        biased;
         error = number => error,
         error = exchange(cuts, stream, BytesMut::new(), queued, deliver) => error,
     }
@@ -216,6 +216,7 @@ async fn exchange<F: Future<Output = ()>>(
         Ok(())
     };
     let ended = tokio::select! {
+        biased;
         ended = read => ended,
         ended = write => ended,
     };

@@ -7,6 +7,7 @@ use super::link::greet;
 use super::{GREETING_TIMEOUT, Identity, Peer, PeerStream, malformed, read_frame};
 use crate::group::{Group, Groups};
 use bytes::BytesMut;
+use quorate_env::Instant;
 use quorate_node::GroupId;
 use quorate_store::{FINGERPRINT, Members};
 use quorate_wire::compare::{Question, Told, get_question_of, get_told, put_question_of, put_told};
@@ -14,7 +15,7 @@ use quorate_wire::hello::{Answer, Purpose};
 use quorate_wire::peer::put_framed;
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::Semaphore;
 
@@ -71,7 +72,7 @@ impl Responder {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         let view = group.view.load_full();
-        let scan = tokio::task::spawn_blocking(move || {
+        let scan = quorate_env::blocking(move || {
             let hash = view.hash_kv(revision).map_err(|error| format!("{error:?}"))?;
             let sound = view.is_sound().map_err(|error| error.to_string())?;
             Ok::<_, String>((hash, sound))

@@ -10,10 +10,11 @@ use crate::MemberInfo;
 use crate::listing::{LEARNED, keep, kept};
 use crate::peer_set::address_of;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_node::learning::{Found, Inquiry, Learned, MemberList, Start, Step};
 use quorate_storage::DataDir;
 use quorate_wire::hello::{Answer, Purpose};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tracing::{info, warn};
 
 /// A joining member, as its flags and the label of its data directory describe it.
@@ -35,7 +36,7 @@ pub struct JoiningMember<'a> {
 ///
 /// # Errors
 /// A sentence for the operator when the cluster does not know this member, or the directory cannot be read or written.
-pub fn discover(directory: &DataDir, joining: &JoiningMember<'_>) -> Result<Learned, String> {
+pub async fn discover(directory: &DataDir, joining: &JoiningMember<'_>) -> Result<Learned, String> {
     let JoiningMember { me, label, took_part, .. } = *joining;
     let others = joining.others();
     let kept = kept(directory, LEARNED)?;
@@ -51,9 +52,7 @@ pub fn discover(directory: &DataDir, joining: &JoiningMember<'_>) -> Result<Lear
                 .to_owned(),
         );
     }
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
-    runtime.block_on(ask(directory, joining, inquiry, &others))
+    ask(directory, joining, inquiry, &others).await
 }
 
 impl JoiningMember<'_> {

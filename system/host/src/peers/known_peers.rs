@@ -42,7 +42,7 @@ impl KnownPeers {
     /// Reads the file in a data directory. Without a file the member was never admitted.
     pub fn open(directory: &Path) -> io::Result<KnownPeers> {
         let path = directory.join("peers");
-        let state = match std::fs::read_to_string(&path) {
+        let state = match quorate_env::fs::read_to_string(&path) {
             Ok(text) => parse(&text).ok_or_else(|| {
                 let why = format!("{} is damaged: it is not a list of peers", path.display());
                 io::Error::new(io::ErrorKind::InvalidData, why)

@@ -86,7 +86,7 @@ impl Levels {
     /// Reads the levels in a data directory. Unreadable lines count as not recorded.
     pub fn open(directory: &Path) -> Levels {
         let path = directory.join("levels");
-        let text = std::fs::read_to_string(&path).unwrap_or_default();
+        let text = quorate_env::fs::read_to_string(&path).unwrap_or_default();
         let line = |line: &str| {
             let (id, level) = line.split_once(' ')?;
             Some((NodeId(u64::from_str_radix(id, 16).ok()?), level.parse().ok()?))

@@ -183,6 +183,7 @@ impl Link {
         self.flush();
         loop {
             tokio::select! {
+                biased;
                 () = self.blocked.notified() => {
                     if self.broken.get() {
                         break;

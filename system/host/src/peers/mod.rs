@@ -30,7 +30,6 @@ use quorate_wire::peer::{PROTOCOL, get_frame};
 use std::io;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
-use tokio::net::TcpStream;
 
 /// How long it may take to connect and to exchange greetings.
 pub const GREETING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -87,16 +86,6 @@ pub struct Peer {
     pub name: String,
     /// Its addresses as `host:port`, tried in order.
     pub addresses: Vec<String>,
-}
-
-fn tune(stream: &TcpStream) -> io::Result<()> {
-    stream.set_nodelay(true)?;
-    let millis = UNACKNOWLEDGED_TIMEOUT.as_millis() as u32;
-    rustix::net::sockopt::set_tcp_user_timeout(stream, millis)?;
-    rustix::net::sockopt::set_socket_keepalive(stream, true)?;
-    rustix::net::sockopt::set_tcp_keepidle(stream, Duration::from_secs(2))?;
-    rustix::net::sockopt::set_tcp_keepintvl(stream, Duration::from_secs(1))?;
-    Ok(())
 }
 
 fn malformed(error: Malformed) -> io::Error {

@@ -3,15 +3,15 @@
 //! A link writes in the middle of a turn of the core, which must not wait. [`poll_send`] writes as many bytes as the
 //! socket takes and says whether some are left. Without TLS that is one system call.
 
-use super::tune;
+use super::UNACKNOWLEDGED_TIMEOUT;
 use bytes::{Buf, BytesMut};
+use quorate_env::net::Stream;
 use quorate_tls::{ClientStream, ClientTls, PeerCertificate, ServerStream, ServerTls};
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
 
 /// TLS between members.
 #[derive(Clone, Debug)]
@@ -27,11 +27,11 @@ pub struct PeerTls {
 /// A connection between members.
 pub enum PeerStream {
     /// Without TLS.
-    Plain(TcpStream),
+    Plain(Stream),
     /// A connection from a peer.
-    Accepted(Box<ServerStream<TcpStream>>),
+    Accepted(Box<ServerStream<Stream>>),
     /// A connection to a peer.
-    Dialled(Box<ClientStream<TcpStream>>),
+    Dialled(Box<ClientStream<Stream>>),
 }
 
 impl PeerStream {
@@ -40,8 +40,8 @@ impl PeerStream {
     /// # Errors
     /// When the connection or the handshake fails, or the certificate does not name the host.
     pub async fn open(address: &str, tls: Option<&PeerTls>) -> io::Result<PeerStream> {
-        let stream = TcpStream::connect(address).await?;
-        tune(&stream)?;
+        let stream = Stream::connect(address).await?;
+        stream.give_up_after(UNACKNOWLEDGED_TIMEOUT)?;
         match tls {
             None => Ok(PeerStream::Plain(stream)),
             Some(tls) => {
@@ -56,10 +56,10 @@ impl PeerStream {
     /// # Errors
     /// When the handshake fails.
     pub async fn accept(
-        stream: TcpStream,
+        stream: Stream,
         tls: Option<&PeerTls>,
     ) -> io::Result<(PeerStream, Option<PeerCertificate>)> {
-        tune(&stream)?;
+        stream.give_up_after(UNACKNOWLEDGED_TIMEOUT)?;
         match tls {
             None => Ok((PeerStream::Plain(stream), None)),
             Some(tls) => {

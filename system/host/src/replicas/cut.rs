@@ -36,7 +36,7 @@ impl RecordedCut {
     /// Reads the number in a data directory.
     pub fn open(directory: &Path) -> RecordedCut {
         let path = directory.join("cut");
-        let stored = std::fs::read_to_string(&path).ok().and_then(|text| text.parse().ok());
+        let stored = quorate_env::fs::read_to_string(&path).ok().and_then(|text| text.parse().ok());
         let known = KnownCut::after_restart(stored.unwrap_or(0));
         RecordedCut { known, stored: known, path }
     }

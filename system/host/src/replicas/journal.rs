@@ -1,8 +1,9 @@
 //! The journals of leaderless keyspaces in the log of a member.
 
+use crate::log_disk::Log;
 use bytes::Bytes;
 use quorate_node::GroupId;
-use quorate_storage::{Disk, Log, Recovered, RecoveredGroup};
+use quorate_storage::{Recovered, RecoveredGroup};
 use std::collections::BTreeMap;
 
 /// The journals by group: the number of the first write, and all writes.
@@ -17,7 +18,7 @@ pub fn is_journal(id: u64, group: &RecoveredGroup) -> bool {
 ///
 /// # Errors
 /// A sentence for the operator.
-pub fn read_journals<D: Disk>(log: &Log<D>, recovered: &Recovered) -> Result<Journals, String> {
+pub fn read_journals(log: &Log, recovered: &Recovered) -> Result<Journals, String> {
     let groups = recovered.groups.iter().filter(|(id, group)| is_journal(**id, group));
     let mut entries: BTreeMap<u64, BTreeMap<u64, Bytes>> =
         groups.clone().map(|(id, _)| (*id, BTreeMap::new())).collect();

@@ -15,6 +15,7 @@ pub(crate) use journal::{Journals, is_journal, read_journals};
 pub(crate) use thread::Thread;
 
 use crate::cut::Cuts;
+use crate::log_disk::Log;
 use crate::stats::{Histogram, Observed};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
@@ -27,7 +28,7 @@ use quorate_node::catalogue::RunningGroup;
 use quorate_quorum::Usage;
 use quorate_ring::Layout;
 use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
-use quorate_storage::{DataDir, Disk, Log, Record, WITHOUT_ITS_DATA};
+use quorate_storage::{DataDir, Record, WITHOUT_ITS_DATA};
 use quorate_store::Keyspace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -289,10 +290,10 @@ impl Replicas {
     ///
     /// # Errors
     /// A sentence for the operator.
-    pub fn open_all<D: Disk>(
+    pub fn open_all(
         &self,
         journals: Journals,
-        log: &mut Log<D>,
+        log: &mut Log,
         directory: &DataDir,
         resources: &Resources,
     ) -> Result<(), String> {

@@ -3,7 +3,7 @@
 use super::cut::{RecordedCut, put_head};
 use super::{Group, Inbox, Node, Opened, Published, Usage, Work, causal, locked};
 use crate::apply::Services;
-use crate::clock::{Clock, cautious_time_of_day, time_of_day};
+use crate::clock::Clock;
 use crate::log_writer::Journal;
 use crate::peers::{Link, Peer};
 use crate::{Member, MemberInfo, peer_set};
@@ -102,8 +102,7 @@ impl Thread {
     }
 
     /// Runs until the groups are stopped.
-    pub fn run(self) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    pub async fn run(self) {
         let worker = Worker {
             thread: self,
             running: BTreeMap::new(),
@@ -117,10 +116,7 @@ impl Thread {
             origins: Default::default(),
             links: BTreeMap::new(),
         };
-        match runtime {
-            Ok(runtime) => tokio::task::LocalSet::new().block_on(&runtime, worker.run()),
-            Err(error) => worker.services().fatal.stop(error.to_string()),
-        }
+        worker.run().await;
     }
 }
 
@@ -146,7 +142,8 @@ impl Worker {
                 continue;
             }
             let origin = |time: Duration| time.saturating_sub(now.since(Instant(0)));
-            self.origins = (origin(time_of_day()), origin(cautious_time_of_day()));
+            self.origins =
+                (origin(quorate_env::time_of_day()), origin(self.services().cautious_clock.now()));
             self.work(work, now);
             if tends {
                 tended = now;
@@ -387,7 +384,7 @@ impl Worker {
             let link = Link::new(peer.clone(), Purpose::Replicas, self.services().stats.peer(id));
             let Member { identity, known, services, .. } = &*self.thread.member;
             let task = link.clone().run(identity.clone(), known.clone(), services.fatal.clone());
-            self.links.insert(id, (peer, link, tokio::task::spawn_local(task)));
+            self.links.insert(id, (peer, link, quorate_env::spawn_local(task)));
         }
     }
 

@@ -19,10 +19,11 @@ use crate::keyspace::forward::FORWARDED;
 use crate::monitor::measure;
 use crate::service::Service;
 use bytes::Bytes;
+use quorate_env::Instant;
 use quorate_host::View;
 use quorate_store::touch::{Right, Span, Touch};
 use quorate_store::{Auth, Caller, KeyRange, User};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::codegen::http::{HeaderMap, Request as HttpRequest};
 use tonic::{Request, Status};
 

@@ -46,6 +46,7 @@ pub fn while_led(service: &Arc<Service>, metadata: &MetadataMap) -> Result<Endin
             }
         };
         tokio::select! {
+            biased;
             () = leaderless => errors::no_leader(),
             _ = closed.wait_for(|closed| *closed) => errors::keyspace_closed(&host),
             // The host outlives its streams.

@@ -13,12 +13,13 @@ use crate::access::token::TokenKind;
 use crate::errors;
 use crate::service::Service;
 use crate::transact::not_applied;
+use quorate_env::Instant;
 use quorate_host::{GroupId, View};
 use quorate_store::touch::{self, Touch};
 use quorate_store::{Action, Auth, Caller, validate};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::Status;
 
 /// The smallest limit on the age of the users and roles that judge requests to other keyspaces than the default one.

@@ -90,7 +90,7 @@ impl NamedCall {
     }
 
     fn fields(&self, notes: Notes, rest: &[(&'static str, Value)]) -> String {
-        let millis = quorate_host::time_of_day().as_millis();
+        let millis = quorate_env::time_of_day().as_millis();
         let user = self.user.as_ref().map(|user| notes::name(user));
         let mut fields = vec![
             ("time", json!(millis as u64)),
@@ -116,7 +116,7 @@ impl Audit {
         let (orders, queue) = mpsc::channel(QUEUE);
         let (sender, position) = watch::channel(writer.position());
         let run = move || writer.run(queue, sender);
-        let thread = std::thread::Builder::new().name("audit".into()).spawn(run);
+        let thread = quorate_env::thread("audit", run);
         thread.map_err(|error| error.to_string())?;
         Ok(Audit { orders, position, calls: AtomicU64::new(0), every, lost })
     }

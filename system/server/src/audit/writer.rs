@@ -7,6 +7,12 @@
 //! nobody knows how much of the rest is on disk. The chain has no gap: the next record says how many were cut off. No
 //! checkpoint covers them, because checkpoints name only synced records.
 
+#![allow(
+    clippy::disallowed_types,
+    clippy::disallowed_methods,
+    reason = "the log may be a pipe or a device, which simulated machines lack"
+)]
+
 use super::chain::{self, Broken, Hash, Log, hex};
 use quorate_storage::files::sync_name;
 use std::fs::{self, File, OpenOptions};
@@ -247,8 +253,12 @@ impl Writer {
     }
 
     /// Carries out orders until the queue is closed, and publishes the synced position.
-    pub fn run(mut self, mut orders: mpsc::Receiver<Order>, position: watch::Sender<Position>) {
-        while let Some(first) = orders.blocking_recv() {
+    pub async fn run(
+        mut self,
+        mut orders: mpsc::Receiver<Order>,
+        position: watch::Sender<Position>,
+    ) {
+        while let Some(first) = orders.recv().await {
             let (mut batch, mut waiting, mut sync) = (Vec::new(), Vec::new(), false);
             let mut next = Some(first);
             while let Some(order) = next {

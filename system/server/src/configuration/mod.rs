@@ -71,7 +71,7 @@ impl ConfigService {
         let pb::ConfigChangeOptions { if_version, comment, author } =
             options.cloned().unwrap_or_default();
         let user = Known::of(request).user().map(|name| String::from_utf8_lossy(name).into_owned());
-        let now = quorate_host::time_of_day();
+        let now = quorate_env::time_of_day();
         let (author, time_ms) = (user.unwrap_or(author), now.as_millis() as u64);
         let request = quorate_config::Request { if_version, author, time_ms, comment };
         let app = app.to_owned();

@@ -8,10 +8,11 @@ use crate::data::outcome;
 use crate::etcd::follow::Follow;
 use crate::service::Service;
 use quorate_config::{Entry, Snapshot};
+use quorate_env::RandomHasher;
 use quorate_host::View;
 use quorate_store::KeyRange;
 use quorate_wire::native::v1::{ConfigGetResponse, ConfigWatchRequest};
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::BuildHasher as _;
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -37,9 +38,10 @@ pub fn open(
     let authorization = StreamAuthorization::of(Known::of(&request), &service.users(view));
     let counted = service.count_watcher()?;
     let (service, (sender, receiver)) = (service.clone(), mpsc::channel(1));
-    tokio::spawn(async move {
+    quorate_env::spawn(async move {
         let _counted = counted;
         let ended = tokio::select! {
+            biased;
             ended = send_changes(&service, request.get_ref(), authorization, &sender) => ended,
             () = sender.closed() => return,
         };
@@ -60,7 +62,7 @@ async fn send_changes(
 ) -> Result<(), Status> {
     let history = service.history().await?;
     // An idle watch keeps only a hash of the values that it has sent.
-    let (hasher, mut sent) = (RandomState::new(), None);
+    let (hasher, mut sent) = (RandomHasher::default(), None);
     // The state is read after the channel has room. So a slow client gets the newest values, checked by its newest rights.
     while let Ok(slot) = sender.reserve().await {
         let revision = {

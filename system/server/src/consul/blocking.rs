@@ -10,12 +10,13 @@ use crate::audit;
 use crate::transact::not_applied;
 use quorate_consul::Error;
 use quorate_discovery::Topic;
+use quorate_env::RandomHasher;
 use quorate_host::{StreamWatches, View};
 use quorate_store::touch::Right;
 use quorate_store::{KeyRange, Range};
 use std::collections::HashSet;
 use std::future::poll_fn;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::sync::{Mutex, PoisonError};
 use tokio::time::Instant;
 
@@ -28,7 +29,7 @@ const REMEMBERED_ANSWERS: usize = 65_536;
 /// Hashes of recent answers with their indexes. They tell whether a client with an old index has the current result all the same.
 #[derive(Default)]
 pub struct Answers {
-    hasher: RandomState,
+    hasher: RandomHasher,
     /// The newer and the older hashes.
     generations: Mutex<[HashSet<(u64, i64)>; 2]>,
 }

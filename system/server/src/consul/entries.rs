@@ -9,9 +9,10 @@ use crate::service::Service;
 use quorate_base::NodeId;
 use quorate_consul::kv::{self, Entry, Mode};
 use quorate_consul::{Error, event, fields, keys, txn};
+use quorate_env::RandomHasher;
 use quorate_store::touch::Right;
 use quorate_store::{Action, Caller, Draft, KeyRange};
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
@@ -26,13 +27,16 @@ const COUNT_EVERY: Duration = Duration::from_secs(5);
 
 /// Makes the writers of one key at this member take turns. Otherwise all but one of their transactions would conflict and repeat.
 pub struct Writers {
-    hasher: RandomState,
+    hasher: RandomHasher,
     locks: Vec<Mutex<()>>,
 }
 
 impl Default for Writers {
     fn default() -> Writers {
-        Writers { hasher: RandomState::new(), locks: (0..1024).map(|_| Mutex::new(())).collect() }
+        Writers {
+            hasher: RandomHasher::default(),
+            locks: (0..1024).map(|_| Mutex::new(())).collect(),
+        }
     }
 }
 
@@ -128,7 +132,7 @@ impl Call<'_> {
     }
 
     pub(super) async fn fire_event(&self) -> Answer {
-        let (name, random) = (&self.route.name, random()? as u64);
+        let (name, random) = (&self.route.name, random() as u64);
         let _turn = self.service.consul.writers.turn(keys::EVENT).await;
         let fire =
             |draft: &mut Draft<'_>| event::fire(draft, name, &self.query, &self.body, random);

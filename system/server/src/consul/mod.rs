@@ -240,7 +240,6 @@ impl Call<'_> {
     }
 }
 
-fn random() -> Result<u128, Failed> {
-    let bytes = ring::rand::generate(&ring::rand::SystemRandom::new());
-    Ok(u128::from_be_bytes(bytes.map_err(|_| crate::errors::no_randomness())?.expose()))
+fn random() -> u128 {
+    u128::from(quorate_env::random()) << 64 | u128::from(quorate_env::random())
 }

@@ -36,7 +36,7 @@ impl Call<'_> {
     pub(super) async fn create_session(&self) -> Answer {
         let (service, body) = (self.service, fields::parse(&self.body)?);
         let node = service.discovery.node_name();
-        let session = Session::parse(keys::uuid(random()?), Fields::of("the body", &body)?, node)?;
+        let session = Session::parse(keys::uuid(random()), Fields::of("the body", &body)?, node)?;
         let caller = self.authorize_session(&session.id).await?;
         agent::register_node(service).await?;
         // If the commit fails, the lease ends by itself.
@@ -118,6 +118,7 @@ pub async fn run(service: &Arc<Service>) {
     loop {
         if leader.wait_for(|leader| *leader == me).await.is_ok() {
             tokio::select! {
+                biased;
                 _ = leader.wait_for(|leader| *leader != me) => {}
                 Err(failed) = Reaper::run(service) => tracing::debug!("cannot end sessions: {}", failed.error),
             }
@@ -153,9 +154,12 @@ impl Reaper {
                 && let Some(id) = reaper.due.pop_first()
             {
                 let service = service.clone();
-                ending.spawn(async move { end(&service, &service.host.myself(), &id).await });
+                quorate_env::spawn_in(&mut ending, async move {
+                    end(&service, &service.host.myself(), &id).await
+                });
             }
             tokio::select! {
+                biased;
                 Some(ended) = ending.join_next() => ended.expect("the task does not panic")?,
                 followed = follow.next() => match followed? {
                     Followed::Events { events, .. } => {

@@ -9,6 +9,7 @@ use crate::access::caller::Known;
 use crate::keyspace::forward::{FORWARDED, Keeper, Members};
 use crate::service::Service;
 use crate::{audit, errors};
+use quorate_env::Instant;
 use quorate_host::backup::describe;
 use quorate_host::eventual::Eventual;
 use quorate_host::{Failure, GroupId, HeldCut, View};
@@ -18,7 +19,7 @@ use quorate_wire::native::v1::cut_client::CutClient;
 use quorate_wire::native::v1::cut_server::Cut;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
@@ -186,7 +187,7 @@ impl Cut for CutService {
         let cut = service.host.begin_cut().await.map_err(|failure| errors::failed(&failure))?;
         let (number, begun, (sender, receiver)) = (cut.number, Instant::now(), mpsc::channel(1));
         let open = sender.clone();
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             while tokio::time::timeout(HeldCut::RENEWAL, open.closed()).await.is_err()
                 && (is_root || begun.elapsed() < MAX_HOLD)
             {

@@ -3,8 +3,9 @@
 //! A low priority is not enough: the bytes that a thread reads also cost the threads that send them, and the program that receives them. So the reader pauses
 //! in proportion to its work. Nothing pauses on a member without writes.
 
+use quorate_env::Instant;
 use quorate_host::Host;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A backup reads during at most 1/N of the time of all processors, where N is this number.
 const SHARE: u32 = 24;
@@ -29,7 +30,7 @@ pub struct Pace {
 impl Pace {
     /// The pace of a reader that begins now.
     pub fn new(host: Host) -> Pace {
-        let processors = std::thread::available_parallelism().map_or(1, |count| count.get() as u32);
+        let processors = quorate_env::processors() as u32;
         let (factor, logged) =
             ((SHARE / processors).saturating_sub(1), host.stats().log_bytes.get());
         Pace { host, factor, logged, worked: Duration::ZERO, resumed: Instant::now() }

@@ -51,10 +51,10 @@ pub async fn open(
     match reader.source(&keyspace, cut).await? {
         Source::Here(view) => {
             let unfinished = Unfinished::of(reader, &view, &request).await?;
-            tokio::spawn(async move { scan.end(scan.strong(view, unfinished).await).await })
+            quorate_env::spawn(async move { scan.end(scan.strong(view, unfinished).await).await })
         }
         Source::Replicas(replicas) => {
-            tokio::spawn(async move { scan.end(scan.leaderless(&replicas).await).await })
+            quorate_env::spawn(async move { scan.end(scan.leaderless(&replicas).await).await })
         }
         Source::Elsewhere => {
             let call = |keeper, request| async move { client(keeper).scan(request).await };

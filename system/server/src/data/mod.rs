@@ -211,9 +211,12 @@ async fn run_all<W: Future<Output = operation_result::Kind> + Send + 'static>(
     let mut running = JoinSet::new();
     for (number, operation) in operations.into_iter().enumerate() {
         let work = run(operation);
-        running.spawn(audit::sharing_notes(async move {
-            (number, measure::access_of(std::pin::pin!(work)).await)
-        }));
+        quorate_env::spawn_in(
+            &mut running,
+            audit::sharing_notes(async move {
+                (number, measure::access_of(std::pin::pin!(work)).await)
+            }),
+        );
     }
     while let Some(ended) = running.join_next().await {
         let (number, (kind, access)) =

@@ -237,7 +237,7 @@ impl Discovery for DiscoveryService {
         let ending = leader_watch::while_led(&self.service, &metadata)?;
         let caller = StreamAuthorization::of(known, self.service.view().auth());
         let (sender, results) = mpsc::channel(1);
-        tokio::spawn(send_changes(self.service.clone(), caller, query, sender));
+        quorate_env::spawn(send_changes(self.service.clone(), caller, query, sender));
         Ok(Response::new(leader_watch::guard(ReceiverStream::new(results), ending)))
     }
 }
@@ -257,6 +257,7 @@ async fn send_changes(
         }
         permit.send(Ok(pb::DiscoveryWatchResponse { result: Some(result) }));
         tokio::select! {
+            biased;
             () = subscription.changed() => {}
             () = sender.closed() => return,
         }

@@ -34,7 +34,7 @@ pub async fn run(service: &Arc<Service>) {
             for attempt in attempts {
                 shared.probes.count();
                 let (shared, descriptors) = (shared.clone(), descriptors.clone());
-                tokio::spawn(async move {
+                quorate_env::spawn(async move {
                     let _descriptor = descriptors.acquire().await;
                     let (status, output) = probe::run(&shared.options, &attempt).await;
                     shared.monitor().finish(&attempt, status, &output);

@@ -1,5 +1,7 @@
 //! Serves DNS by UDP and TCP, on threads of its own. A query reads the index in memory, and never waits for another member.
 
+#![allow(clippy::disallowed_types, reason = "simulated networks have no datagrams")]
+
 use super::DiscoveryOptions;
 use crate::front::listen::cannot_listen;
 use crate::serve_error::ServeError;
@@ -8,6 +10,7 @@ use bytes::Bytes;
 use quorate_base::Dice;
 use quorate_discovery::keys;
 use quorate_dns::{Code, MAX_QUERY_BYTES, Transport, Zone};
+use quorate_env::net::{Acceptor, Listener, Stream};
 use quorate_host::stats::Counter;
 use quorate_store::touch::{Right, Span};
 use quorate_store::{Caller, User};
@@ -15,7 +18,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream, UdpSocket};
+use tokio::net::UdpSocket;
 use tokio::sync::{Semaphore, watch};
 
 /// The time that a TCP client has for sending a query and reading its response.
@@ -34,19 +37,18 @@ pub struct Counters {
 }
 
 /// The sockets of one address.
-pub struct Sockets(std::net::UdpSocket, std::net::TcpListener);
+pub struct Sockets(std::net::UdpSocket, Listener);
 
 /// Binds all addresses of `--listen-dns`.
 pub fn bind(options: &DiscoveryOptions) -> Result<Vec<Sockets>, ServeError> {
     let bind = |address: &std::net::SocketAddr| {
         let udp = std::net::UdpSocket::bind(address)?;
         let chosen = udp.local_addr()?;
-        let tcp = std::net::TcpListener::bind(chosen)?;
+        let tcp = Listener::bind(&chosen.to_string())?;
         if address.port() == 0 {
             tracing::info!("{address} (--listen-dns): the system chose {chosen}");
         }
         udp.set_nonblocking(true)?;
-        tcp.set_nonblocking(true)?;
         Ok(Sockets(udp, tcp))
     };
     let failed = |address: String, error: io::Error| {
@@ -66,16 +68,23 @@ pub fn start(
     // Further TCP connections are closed at once.
     let connections = Arc::new(Semaphore::new(quorate_host::Descriptors::of_process().dns));
     let start = |number| -> io::Result<()> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        for Sockets(udp, tcp) in sockets {
-            let _context = runtime.enter();
-            runtime.spawn(datagrams(UdpSocket::from_std(udp.try_clone()?)?, service.clone()));
-            let listener = TcpListener::from_std(tcp.try_clone()?)?;
-            runtime.spawn(accept(listener, service.clone(), connections.clone()));
-        }
-        let mut stopped = stopped.clone();
-        let run = move || drop(runtime.block_on(stopped.wait_for(|stopped| *stopped)));
-        std::thread::Builder::new().name(format!("client-dns-{number}")).spawn(run).map(drop)
+        let clone = |Sockets(udp, tcp): &Sockets| Ok(Sockets(udp.try_clone()?, tcp.clone()));
+        let sockets = sockets.iter().map(clone).collect::<io::Result<Vec<_>>>()?;
+        let (service, connections, mut stopped) =
+            (service.clone(), connections.clone(), stopped.clone());
+        let run = async move || {
+            for Sockets(udp, tcp) in sockets {
+                match UdpSocket::from_std(udp).and_then(|udp| Ok((udp, tcp.acceptor()?))) {
+                    Ok((udp, tcp)) => {
+                        quorate_env::spawn(datagrams(udp, service.clone()));
+                        quorate_env::spawn(accept(tcp, service.clone(), connections.clone()));
+                    }
+                    Err(error) => tracing::error!("a thread cannot serve DNS: {error}"),
+                }
+            }
+            drop(stopped.wait_for(|stopped| *stopped).await);
+        };
+        quorate_env::thread(&format!("client-dns-{number}"), run).map(drop)
     };
     let threads = if sockets.is_empty() { 0 } else { threads.max(1) };
     (0..threads).try_for_each(start).map_err(|error| ServeError::Start(error.to_string()))
@@ -142,16 +151,15 @@ async fn datagrams(socket: UdpSocket, service: Arc<Service>) {
     }
 }
 
-async fn accept(listener: TcpListener, service: Arc<Service>, connections: Arc<Semaphore>) {
+async fn accept(listener: Acceptor, service: Arc<Service>, connections: Arc<Semaphore>) {
     loop {
-        let Ok((mut stream, _)) = listener.accept().await else {
+        let Ok(mut stream) = listener.accept().await else {
             tokio::time::sleep(PAUSE).await;
             continue;
         };
         let Ok(permit) = connections.clone().try_acquire_owned() else { continue };
         let mut responder = Responder::new(service.clone());
-        tokio::spawn(async move {
-            let _ = stream.set_nodelay(true);
+        quorate_env::spawn(async move {
             while let Ok(Ok(())) =
                 tokio::time::timeout(IDLE, exchange(&mut stream, &mut responder)).await
             {
@@ -162,7 +170,7 @@ async fn accept(listener: TcpListener, service: Arc<Service>, connections: Arc<S
 }
 
 /// Answers one query of a connection. Each message follows its length (RFC 1035, section 4.2.2).
-async fn exchange(stream: &mut TcpStream, responder: &mut Responder) -> io::Result<()> {
+async fn exchange(stream: &mut Stream, responder: &mut Responder) -> io::Result<()> {
     let mut query = vec![0; stream.read_u16().await?.into()];
     stream.read_exact(&mut query).await?;
     let access = access(&responder.service);

@@ -41,7 +41,7 @@ async fn load_and_follow(service: &Arc<Service>) -> Result<(), Status> {
     let view = service.linearizable().await?;
     let revision = view.revision();
     let protection = Protection { hold: shared.options.protection, ..Protection::default() };
-    let load = tokio::task::spawn_blocking(move || {
+    let load = quorate_env::blocking(move || {
         let page = view.page(&keys::all(), 0, usize::MAX, usize::MAX);
         page.map(|page| Index::load(&page.kvs, revision, protection)).map_err(errors::unreadable)
     });
@@ -57,6 +57,8 @@ async fn load_and_follow(service: &Arc<Service>) -> Result<(), Status> {
         let deadline = shared.read(Index::deadline);
         let pause = deadline.map_or(Duration::MAX, |deadline| deadline.since(shared.now()));
         tokio::select! {
+            biased;
+            () = tokio::time::sleep(pause) => shared.update(|index| index.expire(shared.now())),
             followed = follow.next() => {
                 let Followed::Events { events, .. } = followed? else { return Ok(()) };
                 for events in events.chunk_by(|one, next| one.revision == next.revision) {
@@ -67,7 +69,6 @@ async fn load_and_follow(service: &Arc<Service>) -> Result<(), Status> {
                 tokio::task::yield_now().await;
             }
             () = shared.demand.notified() => {}
-            () = tokio::time::sleep(pause) => shared.update(|index| index.expire(shared.now())),
         }
         match follow.caught_up() {
             Some(revision) => shared.publish(revision),

@@ -88,7 +88,7 @@ impl DiscoveryOptions {
 pub struct Shared {
     options: DiscoveryOptions,
     node: String,
-    origin: std::time::Instant,
+    origin: quorate_env::Instant,
     index: RwLock<Index>,
     monitor: Mutex<Monitor>,
     /// The index has all changes up to this revision; 0 until it is loaded.
@@ -111,7 +111,7 @@ impl Shared {
         let node = members::node_name(name);
         Shared {
             options: options.clone(),
-            origin: std::time::Instant::now(),
+            origin: quorate_env::Instant::now(),
             index: RwLock::default(),
             monitor: Mutex::new(Monitor::new(&node, host.member_id())),
             node,

@@ -11,6 +11,7 @@ use http::{HeaderName, HeaderValue, Method, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper_util::rt::TokioIo;
 use quorate_discovery::{Attempt, MAX_OUTPUT_BYTES, Probe, Status, Tls};
+use quorate_env::net;
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::fmt::Display;
@@ -19,7 +20,6 @@ use std::process::Stdio;
 use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
-use tokio::net::{TcpStream, lookup_host};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use url::{Position, Url};
@@ -79,8 +79,8 @@ pub async fn admit(options: &DiscoveryOptions, probe: &Probe) -> Result<(), Stri
         Probe::Tcp { address, .. } | Probe::Grpc { address, .. } => address.clone(),
     };
     host_of(&address)?;
-    match tokio::time::timeout(LOOKUP_PATIENCE, lookup_host(&address)).await {
-        Ok(Ok(found)) => allowed(options, found.collect()).await.map(drop),
+    match tokio::time::timeout(LOOKUP_PATIENCE, net::resolve(&address)).await {
+        Ok(Ok(found)) => allowed(options, found).await.map(drop),
         Ok(Err(_)) | Err(_) => Ok(()),
     }
 }
@@ -100,9 +100,9 @@ async fn allowed(
     let judge = |address: &SocketAddr, own: &[_]| options.check_targets.judge(address.ip(), own);
     // The address of the node may be a host name.
     if found.iter().any(|address| judge(address, &own).is_err())
-        && let Ok(more) = lookup_host((options.node_address.as_str(), 0)).await
+        && let Ok(more) = net::resolve(&format!("{}:0", options.node_address)).await
     {
-        own.extend(more.map(|address| address.ip()));
+        own.extend(more.iter().map(|address| address.ip()));
     }
     let refusal = found.iter().find_map(|address| judge(address, &own).err());
     found.retain(|address| judge(address, &own).is_ok());
@@ -119,8 +119,14 @@ async fn connect(
     is_http2: bool,
 ) -> Result<Box<dyn Stream>, String> {
     let failed = |error: std::io::Error| format!("cannot connect to {address}: {error}");
-    let found = lookup_host(address).await.map_err(failed)?.collect();
-    let stream = TcpStream::connect(&allowed(options, found).await?[..]).await.map_err(failed)?;
+    let found = net::resolve(address).await.map_err(failed)?;
+    let mut stream = Err(std::io::Error::other("the name has no address"));
+    for address in allowed(options, found).await? {
+        if stream.is_err() {
+            stream = net::Stream::connect(&address.to_string()).await;
+        }
+    }
+    let stream = stream.map_err(failed)?;
     let Some(tls) = tls else { return Ok(Box::new(stream)) };
     let name = if tls.server_name.is_empty() { host_of(address)? } else { &tls.server_name };
     let client = tls_client(tls.skip_verify, is_http2)?;
@@ -237,6 +243,7 @@ async fn exchange(
         Ok((head, bytes))
     });
     tokio::select! {
+        biased;
         response = &mut read => return response,
         // The request gets the error of the connection.
         _ = connection => {}
@@ -250,7 +257,8 @@ async fn grpc(stream: Box<dyn Stream>, address: &str, service: &str) -> Probed {
         std::future::ready(stream.take().ok_or_else(|| std::io::Error::other("connection lost")))
     });
     let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{address}"));
-    let channel = endpoint.map_err(text)?.connect_with_connector_lazy(once);
+    let channel =
+        endpoint.map_err(text)?.executor(quorate_env::Executor).connect_with_connector_lazy(once);
     let mut client = HealthClient::new(channel).max_decoding_message_size(MAX_HEAD_BYTES);
     let answer = client.check(HealthCheckRequest { service: service.into() }).await;
     let answer =

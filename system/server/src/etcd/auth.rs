@@ -68,7 +68,7 @@ impl AuthService {
             return Err(Status::unknown("bcrypt: password length exceeds 72 bytes"));
         }
         let cost = self.0.tokens.bcrypt_cost();
-        let hash = tokio::task::spawn_blocking(move || bcrypt::hash(password, cost)).await;
+        let hash = quorate_env::blocking(move || bcrypt::hash(password, cost)).await;
         let hash = hash.map_err(sleeping)?.map_err(|error| Status::internal(error.to_string()))?;
         Ok(hash.into())
     }
@@ -95,7 +95,7 @@ impl AuthService {
                     && bcrypt::verify(password, hash).unwrap_or(false)
             })
         };
-        let right = tokio::task::spawn_blocking(verify).await.map_err(sleeping)?;
+        let right = quorate_env::blocking(verify).await.map_err(sleeping)?;
         if right { Ok((login, auth.revision())) } else { Err(errors::authentication_failed()) }
     }
 

@@ -84,8 +84,9 @@ impl Election for ElectionService {
         let service = self.0.clone();
         let standing = StreamAuthorization::of(known, &service.users(&view));
         let mut observer = Observer { standing, queue, answers: answers.clone() };
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             let ended = tokio::select! {
+                biased;
                 ended = observer.observe(&service) => ended,
                 () = answers.closed() => return,
             };

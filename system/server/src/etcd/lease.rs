@@ -80,7 +80,7 @@ impl Lease for LeaseService {
         let mut requests = request.into_inner();
         let (answers, receiver) = tokio::sync::mpsc::channel(KEEP_ALIVE_BUFFER);
         let service = self.0.clone();
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             while let Some(request) = requests.next().await {
                 let answer = match request {
                     Ok(request) => keep_alive(&service, &mut standing, request.id).await,

@@ -161,7 +161,7 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<pb::HashResponse>, Status> {
         let view = self.0.view();
         let revision = view.revision();
-        let hash = tokio::task::spawn_blocking(move || view.hash()).await;
+        let hash = quorate_env::blocking(move || view.hash()).await;
         let hash = hash.map_err(|error| Status::internal(error.to_string()))?;
         let hash = hash.map_err(unreadable)?;
         Ok(Response::new(pb::HashResponse { header: self.0.header(revision), hash }))
@@ -175,7 +175,7 @@ impl Maintenance for MaintenanceService {
         let view = self.0.view();
         let (revision, compact_revision) = (view.revision(), self.0.compacted(&view));
         // The hash reads the whole state, which must not block a thread that serves clients.
-        let hash = tokio::task::spawn_blocking(move || view.hash_kv(asked)).await;
+        let hash = quorate_env::blocking(move || view.hash_kv(asked)).await;
         let hash = hash.map_err(|error| Status::internal(error.to_string()))?;
         let hash = hash.map_err(unreadable)?;
         Ok(Response::new(pb::HashKvResponse {
@@ -195,17 +195,15 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<Self::SnapshotStream>, Status> {
         let view = self.0.linearizable().await?;
         let (sender, receiver) = tokio::sync::mpsc::channel(SNAPSHOT_BUFFER);
-        tokio::task::spawn_blocking(move || {
-            let send = |blob: bytes::Bytes, remaining_bytes: u64| {
-                let version = ETCD_VERSION.to_owned();
-                let part = pb::SnapshotResponse { header: None, remaining_bytes, blob, version };
-                sender.blocking_send(Ok(part)).map_err(|_| ())
-            };
-            if let Err(backup::Stopped::State(why)) = backup::write(&view, send) {
-                // The client may have gone away.
-                let _ = sender.blocking_send(Err(Status::internal(why)));
-            }
-        });
+        let blobs = quorate_env::blocking(move || backup::Blobs::measured(&view)).await;
+        let blobs = blobs.map_err(|_| errors::stopped())?.map_err(Status::internal)?;
+        let message = |blob, remaining_bytes, version| pb::SnapshotResponse {
+            header: None,
+            remaining_bytes,
+            blob,
+            version,
+        };
+        quorate_env::spawn(crate::backup::strong(blobs, None, sender, message));
         Ok(Response::new(ReceiverStream::new(receiver)))
     }
 

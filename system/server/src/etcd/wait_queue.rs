@@ -237,7 +237,7 @@ where
     W: Future<Output = Result<T, Status>> + Send + 'static,
 {
     let (here, gone) = oneshot::channel();
-    let done = tokio::spawn(audit::sharing_notes(work(gone))).await;
+    let done = quorate_env::spawn(audit::sharing_notes(work(gone))).await;
     drop(here);
     done.unwrap_or_else(|_| Err(errors::stopped()))
 }

@@ -2,13 +2,16 @@
 
 use super::Front;
 use super::connection::Connection;
-use super::listen::{Accepting, Listener, Security, Serves};
+use super::listen::{Listener, Security, Serves};
 use super::stream::{PeekedStream, Stream, Version};
 use crate::access::identity::PeerIdentity;
 use crate::metrics::calls::CallMetrics;
 use crate::router::Router;
 use hyper::server::conn::{http1, http2};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use quorate_env::Executor;
+use quorate_env::Instant;
+use quorate_env::net::Acceptor;
 use quorate_host::half_open::Place;
 use quorate_tls::PeerCertificate;
 use std::io;
@@ -16,7 +19,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::watch;
 use tonic::transport::server::TcpConnectInfo;
 
@@ -62,7 +65,7 @@ struct Server {
     router: Arc<Router>,
     calls: Arc<CallMetrics>,
     http1: http1::Builder,
-    http2: http2::Builder<TokioExecutor>,
+    http2: http2::Builder<Executor>,
     stopped: watch::Receiver<bool>,
     started: Instant,
     /// The second after `started` in which a rejected client was last logged as a warning.
@@ -91,8 +94,11 @@ impl Thread {
         let mut accepting = tokio::task::JoinSet::new();
         for listener in listeners {
             let (serves, security) = (listener.serves, listener.security);
-            let socket = listener.into_tokio().map_err(|error| error.to_string())?;
-            accepting.spawn(server.clone().accept(socket, serves, security, alive.clone()));
+            let socket = listener.socket.acceptor().map_err(|error| error.to_string())?;
+            quorate_env::spawn_in(
+                &mut accepting,
+                server.clone().accept(socket, serves, security, alive.clone()),
+            );
         }
         drop(stopped.wait_for(|stopped| *stopped).await);
         // The sockets close first, so that new clients are refused and do not wait in vain.
@@ -110,9 +116,9 @@ fn http1(front: &Front) -> http1::Builder {
     builder
 }
 
-fn http2(front: &Front) -> http2::Builder<TokioExecutor> {
+fn http2(front: &Front) -> http2::Builder<Executor> {
     let options = &front.options;
-    let mut builder = http2::Builder::new(TokioExecutor::new());
+    let mut builder = http2::Builder::new(Executor);
     builder
         .timer(TokioTimer::new())
         .initial_stream_window_size(STREAM_WINDOW)
@@ -158,7 +164,7 @@ impl Server {
 
     async fn accept(
         self: Arc<Self>,
-        socket: Accepting,
+        socket: Acceptor,
         serves: Serves,
         security: Security,
         alive: tokio::sync::mpsc::Sender<()>,
@@ -168,7 +174,7 @@ impl Server {
             let stream = match socket.accept().await {
                 Ok(stream) => {
                     fails = false;
-                    stream
+                    Stream::Plain(stream)
                 }
                 Err(error) => {
                     // Logged once, and again only after a client was accepted in between.
@@ -188,7 +194,7 @@ impl Server {
             let place = self.front.half_open.enter();
             let number = place.number();
             let (server, alive) = (self.clone(), alive.clone());
-            let task = tokio::spawn(async move {
+            let task = quorate_env::spawn(async move {
                 server.serve(stream, serves, security, place).await;
                 drop((open, alive));
             });
@@ -234,8 +240,9 @@ impl Server {
                     drop(place);
                     let mut stopped = self.stopped.clone();
                     tokio::select! {
-                        () = crate::redis::serve(self.front.redis.clone(), self.router.clone(), stream) => {}
+                        biased;
                         _ = stopped.wait_for(|stopped| *stopped) => {}
+                        () = crate::redis::serve(self.front.redis.clone(), self.router.clone(), stream) => {}
                     }
                 }
                 Ok(Err(error)) => self.rejected(remote_addr, &error),
@@ -272,8 +279,9 @@ impl Server {
                 let served = self.http1.serve_connection(TokioIo::new(stream), connection);
                 let mut served = pin!(served);
                 tokio::select! {
-                    _ = served.as_mut() => return,
+                    biased;
                     () = stop.as_mut() => served.as_mut().graceful_shutdown(),
+                    _ = served.as_mut() => return,
                 }
                 drop(served.await);
             }
@@ -282,8 +290,9 @@ impl Server {
                 let served = self.http2.serve_connection(TokioIo::new(stream), connection);
                 let mut served = pin!(served);
                 tokio::select! {
-                    _ = served.as_mut() => return,
+                    biased;
                     () = stop.as_mut() => served.as_mut().graceful_shutdown(),
+                    _ = served.as_mut() => return,
                 }
                 drop(served.await);
             }

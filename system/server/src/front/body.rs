@@ -10,6 +10,7 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use quorate_env::Spawner;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -60,7 +61,7 @@ impl Drop for RequestBody {
     fn drop(&mut self) {
         let unread = self.0.take().filter(|incoming| !incoming.is_end_stream());
         // A runtime that is shutting down ends the connection anyway.
-        if let (Some(unread), Ok(runtime)) = (unread, tokio::runtime::Handle::try_current()) {
+        if let Some((unread, runtime)) = unread.and_then(|it| Some((it, Spawner::current()?))) {
             runtime.spawn(discard(unread));
         }
     }

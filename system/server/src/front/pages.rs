@@ -114,7 +114,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
             let kind = HeaderValue::from_static(crate::metrics::text::CONTENT_TYPE);
             let (front, router) = (front.clone(), connection.router.clone());
             // With thousands of keyspaces the page takes long, and other calls of this thread must not wait for it.
-            let page = tokio::task::spawn_blocking(move || {
+            let page = quorate_env::blocking(move || {
                 front.metrics.page(&front.service, &router.keyspaces, front.connections())
             });
             with(StatusCode::OK, kind, page.await.expect("it does not panic"))

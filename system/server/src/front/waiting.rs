@@ -7,12 +7,13 @@
 
 use super::answer::{not_found, text};
 use super::call_bodies::ResponseBody;
-use super::listen::{Accepting, Listener, Security, Serves};
+use super::listen::{Listener, Security, Serves};
 use super::stream::Stream;
 use http::{Request, Response, StatusCode};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use quorate_env::net::Acceptor;
 use quorate_tls::ServerTls;
 use std::convert::Infallible;
 use std::io;
@@ -38,8 +39,11 @@ pub async fn answer_probes(
     let mut accepting = JoinSet::new();
     for listener in listeners {
         if matches!(listener.serves, Serves::Http | Serves::Metrics) {
-            let socket = listener.try_clone()?.into_tokio()?;
-            accepting.spawn(accept(socket, listener.security, tls.clone(), patience));
+            let socket = listener.socket.acceptor()?;
+            quorate_env::spawn_in(
+                &mut accepting,
+                accept(socket, listener.security, tls.clone(), patience),
+            );
         }
     }
     while accepting.join_next().await.is_some() {}
@@ -47,7 +51,7 @@ pub async fn answer_probes(
 }
 
 async fn accept(
-    socket: Accepting,
+    socket: Acceptor,
     security: Security,
     tls: Option<Arc<ServerTls>>,
     patience: Duration,
@@ -59,8 +63,8 @@ async fn accept(
         }
         match socket.accept().await {
             Ok(stream) => {
-                let served = serve(stream, security, tls.clone());
-                connections.spawn(tokio::time::timeout(patience, served));
+                let served = serve(Stream::Plain(stream), security, tls.clone());
+                quorate_env::spawn_in(&mut connections, tokio::time::timeout(patience, served));
             }
             Err(_) => tokio::time::sleep(AFTER_FAILURE).await,
         }

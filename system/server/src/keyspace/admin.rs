@@ -12,6 +12,7 @@ use crate::errors::unknown_keyspace;
 use crate::service::Service;
 use crate::shards::Whole;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::{GroupId, View};
 use quorate_node::placement::Placement;
 use quorate_store::{
@@ -22,7 +23,7 @@ use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::keyspace_client::KeyspaceClient;
 use quorate_wire::native::v1::keyspace_server::Keyspace as Rpcs;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::{Request, Response, Status};
 
 /// How long a description waits for the sizes of all replicas of an eventual keyspace.
@@ -154,7 +155,7 @@ impl KeyspaceService {
         for replica in info.replicas.iter_mut().filter(|it| is_down(it.member)) {
             replica.why += "; it is down, and moves wait until it is back or removed";
         }
-        let deadline = (begun + SIZE_PATIENCE).into();
+        let deadline = begun + SIZE_PATIENCE;
         if keyspace.members.iter().all(|member| up.contains(member))
             && let Ok(Some(usage)) = tokio::time::timeout_at(deadline, eventual.usage()).await
         {

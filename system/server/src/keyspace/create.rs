@@ -3,6 +3,7 @@
 use super::placement::{self, REPLICAS};
 use crate::errors::settled;
 use crate::service::Service;
+use quorate_env::Instant;
 use quorate_host::GroupId;
 use quorate_host::eventual::MAX_REPLICAS;
 use quorate_node::placement::Placement;
@@ -10,7 +11,7 @@ use quorate_store::{
     Action, Answer, Caller, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettings, MemberPlace,
     PARTITION_LEVEL, StoreError,
 };
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::Status;
 
 /// How long a creation waits until the keyspace can be used.

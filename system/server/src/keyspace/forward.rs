@@ -157,6 +157,7 @@ impl Members {
         let endpoint = Endpoint::from_shared(format!("http://{authority}"));
         let endpoint = endpoint.map_err(|error| unusable(&error))?;
         let endpoint = endpoint
+            .executor(quorate_env::Executor)
             .connect_timeout(CONNECT)
             .initial_stream_window_size(CALL_WINDOW)
             .initial_connection_window_size(CONNECTION_WINDOW)

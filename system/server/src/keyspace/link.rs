@@ -9,7 +9,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, ReadHalf};
-use tokio::net::TcpStream;
 
 /// The time between two looks at gossip.
 const LOOK: Duration = Duration::from_millis(500);
@@ -41,8 +40,7 @@ pub async fn connect(
     tls: Option<ClientTls>,
     failed: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<TokioIo<Box<dyn Stream>>> {
-    let stream = TcpStream::connect(&authority).await?;
-    stream.set_nodelay(true)?;
+    let stream = quorate_env::net::Stream::connect(&authority).await?;
     let host = authority.rsplit_once(':').map_or(authority.as_str(), |(host, _)| host);
     let stream: Box<dyn Stream> = match tls {
         Some(tls) => Box::new(tls.connect(host, stream).await?),

@@ -242,7 +242,7 @@ impl Keyspaces {
     fn forget_when_closed(&self, id: u64, made: &Arc<OpenKeyspace>) {
         let (all, made) = (self.open.clone(), Arc::downgrade(made));
         let mut closed = made.upgrade().expect("it was just made").services.service.host.closed();
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             // An error means that nobody uses the keyspace any more.
             let _ = closed.wait_for(|closed| *closed).await;
             let mut all = all.lock().expect("no holder of this lock panics");

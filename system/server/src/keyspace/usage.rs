@@ -1,11 +1,12 @@
 //! What clients do in one keyspace at this member, for its limits and metrics.
 
+use quorate_env::Instant;
 use quorate_host::stats::Counter;
 use quorate_resilience::{RateLimitError, RateLimiter, RateLimiterSettings};
 use quorate_store::Keyspace;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::Status;
 
 /// The least number of calls that may come at once: a lock needs several.

@@ -61,7 +61,7 @@ impl BufferedResponse {
         let content = Mutex::new(Some(Content { body, rest: Bytes::new(), _permit: permit }));
         let shared = Arc::new(Shared { content, taken: AtomicU64::new(0) });
         let watched = Arc::downgrade(&shared);
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             let mut seen = 0;
             loop {
                 tokio::time::sleep(patience).await;

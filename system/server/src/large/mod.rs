@@ -14,7 +14,6 @@
 //! client meanwhile serves its other clients. The number and size of the newest keys take reading some hundred
 //! kilobytes at most, or the values at both ends of the range if these are larger.
 
-pub mod background_reads;
 pub mod budget;
 pub mod buffered_response;
 pub mod pinned;

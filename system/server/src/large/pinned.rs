@@ -12,10 +12,11 @@
 
 use crate::records::user_view;
 use crate::service::Service;
+use quorate_env::Instant;
 use quorate_host::View;
 use quorate_store::KeyRange;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// How long a view is held without a read.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(10);

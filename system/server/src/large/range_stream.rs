@@ -71,7 +71,7 @@ pub fn open(
     counts: Counts,
 ) -> ReceiverStream<Message> {
     let (messages, receiver) = mpsc::channel(1);
-    tokio::spawn(async move {
+    quorate_env::spawn(async move {
         let sent = if range.target == SortTarget::Key || range.count_only {
             RangeReader::new(service, known, range, view, counts).run(&messages).await
         } else {

@@ -201,7 +201,7 @@ pub fn of_pairs(
     let (chunk_sender, receiver) = mpsc::channel(1);
     let chunks = Box::pin(ReceiverStream::new(receiver));
     let flow = Flow::new(&head.encode_to_vec(), encoded_len(&kvs), chunks)?;
-    tokio::spawn(send_pairs(ResponseChunks::new(kvs), permit, chunk_sender, UNREAD_TIMEOUT));
+    quorate_env::spawn(send_pairs(ResponseChunks::new(kvs), permit, chunk_sender, UNREAD_TIMEOUT));
     Ok(flow)
 }
 
@@ -256,7 +256,7 @@ pub fn of_view(
     };
     let (chunks, receiver) = mpsc::channel(1);
     let flow = Flow::new(&head.encode_to_vec(), bytes, Box::pin(ReceiverStream::new(receiver)))?;
-    tokio::spawn(reader.run(chunks));
+    quorate_env::spawn(reader.run(chunks));
     Ok(flow)
 }
 

@@ -94,7 +94,10 @@ pub async fn before_serving(service: &Service, checks: CorruptionChecks) {
     if !checks.at_start {
         return;
     }
-    let mut comparisons: JoinSet<()> = keyspaces.into_iter().map(compare_at_start).collect();
+    let mut comparisons = JoinSet::new();
+    for keyspace in keyspaces {
+        quorate_env::spawn_in(&mut comparisons, compare_at_start(keyspace));
+    }
     while comparisons.join_next().await.is_some() {}
 }
 

@@ -3,6 +3,8 @@
 //! systemd regards a unit of `Type=notify` as started only when its process says so. Units that depend on it therefore wait
 //! until the member serves clients. Without `NOTIFY_SOCKET` in the environment nothing is sent.
 
+#![allow(clippy::disallowed_types, reason = "simulated machines have no service manager")]
+
 use std::ffi::OsStr;
 use std::io;
 use std::os::linux::net::SocketAddrExt;

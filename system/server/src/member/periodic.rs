@@ -88,7 +88,7 @@ async fn compact(service: &Service, retention: Option<Retention>) {
     let mut retainers = BTreeMap::new();
     let mut ticks = tokio::time::interval(AutoCompactor::new(retention).pace());
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let origin = std::time::Instant::now();
+    let origin = quorate_env::Instant::now();
     loop {
         ticks.tick().await;
         let now = Instant(origin.elapsed().as_nanos() as u64);

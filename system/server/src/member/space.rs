@@ -7,12 +7,13 @@
 use crate::errors;
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::{Host, View};
 use quorate_store::touch::{self, By, Right, Touch};
 use quorate_store::{Action, Alarm, AlarmKind, KeyRange, validate};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::time::timeout;
 use tonic::Status;
 
@@ -52,7 +53,10 @@ pub async fn report_full_disk(host: &Host) {
             let others = host.members().into_iter().map(|member| member.id);
             for id in others.filter(|id| *id != me && host.level_of_member(*id) >= REPORT_LEVEL) {
                 let (host, report) = (host.clone(), report.clone());
-                tokio::spawn(timeout(LOOK_EVERY[1], async move { host.call(id, report).await }));
+                quorate_env::spawn(timeout(
+                    LOOK_EVERY[1],
+                    async move { host.call(id, report).await },
+                ));
             }
         }
         let steps = u32::try_from(free / SCARCE).unwrap_or(u32::MAX).max(1);

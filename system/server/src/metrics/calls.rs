@@ -4,12 +4,13 @@
 use crate::trace::{Current, Span, Tracer};
 use http::HeaderMap;
 use prost_reflect::DescriptorPool;
+use quorate_env::Instant;
 use quorate_host::slow::SlowLog;
 use quorate_host::stats::{Counter, Histogram};
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::Code;
 
 /// A method of a service.

@@ -1,7 +1,7 @@
 //! Metrics of the process, from `/proc`. Unreadable values are left out.
 
 use super::text::{Kind, Page};
-use std::fs;
+use quorate_env::fs;
 
 /// The unit of processor times in `/proc`, which is the same on every Linux.
 const TICKS_A_SECOND: f64 = 100.0;
@@ -23,9 +23,9 @@ pub fn write(page: &mut Page) {
         let help = "Number of threads of the process.";
         page.single("process_threads", Kind::Gauge, help, stat.threads);
     }
-    if let Ok(entries) = fs::read_dir("/proc/self/fd") {
+    if let Ok(entries) = fs::list("/proc/self/fd".as_ref()) {
         // Reading the directory opens one more descriptor.
-        let open = entries.count().saturating_sub(1);
+        let open = entries.len().saturating_sub(1);
         let help = "Number of open file descriptors.";
         page.single("process_open_fds", Kind::Gauge, help, open);
         page.single("os_fd_used", Kind::Gauge, "The number of used file descriptors.", open);

@@ -33,7 +33,7 @@ impl Eq for LocalCluster {}
 impl LocalCluster {
     pub(super) async fn describe(&self) -> Option<pb::LocalCluster> {
         let supervisor = self.0.clone();
-        tokio::task::spawn_blocking(move || supervisor.describe()).await.ok()?
+        quorate_env::blocking(move || supervisor.describe()).await.ok()?
     }
 }
 
@@ -59,7 +59,7 @@ impl Faults for MonitorService {
         } else if ends_it && member.id.0 == host.member_id() {
             return Err(refused(&format!("{name} could not answer then: ask another member")));
         }
-        let done = tokio::task::spawn_blocking(move || supervisor.apply(action, &name)).await;
+        let done = quorate_env::blocking(move || supervisor.apply(action, &name)).await;
         let text = done.map_err(|error| Status::internal(error.to_string()))?;
         Ok(Response::new(pb::FaultResponse { text: text.map_err(|why| refused(&why))? }))
     }

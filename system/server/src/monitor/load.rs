@@ -3,11 +3,12 @@
 use super::heat::{Heat, Reservoir, Sample};
 use super::measure::Access;
 use super::{KEPT_SECONDS, now};
+use quorate_env::Instant;
 use quorate_wire::native::v1 as pb;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Threads count in different stripes, so that they seldom wait for each other.
 const STRIPES: usize = 16;

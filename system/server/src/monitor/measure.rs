@@ -6,12 +6,12 @@
 use super::load::Load;
 use crate::access::rights::{Needs, is_long, needs};
 use quorate_base::Dice;
+use quorate_env::Instant;
 use quorate_store::Action;
 use quorate_store::touch::{self, Right, Touch};
 use quorate_wire::etcd::calls::Rpc;
 use std::cell::RefCell;
 use std::pin::{Pin, pin};
-use std::time::Instant;
 use tonic::Code;
 use tonic::codegen::http::Response;
 

@@ -39,7 +39,7 @@ const KEPT_SECONDS: u32 = 3_600;
 
 /// The time since 1970.
 fn now() -> Duration {
-    quorate_host::time_of_day()
+    quorate_env::time_of_day()
 }
 
 /// The service `Monitor`.
@@ -109,7 +109,7 @@ impl Monitor for MonitorService {
         let step = limited("step_seconds", asked.step_seconds, 1, 60)?;
         let caller = StreamAuthorization::of(Known::of(&request), self.service.view().auth());
         let (monitor, (reports, stream)) = (self.clone(), mpsc::channel(1));
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             if let Err(refusal) = monitor.send_reports(caller, (span, step), &reports).await {
                 // The client may have gone.
                 let _ = reports.send(Err(refusal)).await;

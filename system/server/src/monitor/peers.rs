@@ -86,7 +86,7 @@ pub async fn ask_all(service: &Arc<Service>, question: Question) -> BTreeMap<u64
     for NodeId(id) in service.host.members().into_iter().map(|member| member.id) {
         if id != me && service.host.level_of_member(NodeId(id)) >= LEVEL {
             let (host, request) = (service.host.clone(), request.clone());
-            calls.spawn(async move {
+            quorate_env::spawn_in(&mut calls, async move {
                 let response = tokio::time::timeout(patience, host.call(NodeId(id), request)).await;
                 Some((id, Reply::decode(response.ok()?.ok()?).ok()?))
             });

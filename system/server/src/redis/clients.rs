@@ -1,13 +1,13 @@
 //! The connections of Redis clients to this member, and the command `CLIENT`.
 
 use bytes::Bytes;
+use quorate_env::Instant;
 use quorate_resp::errors::NO_SUCH_CLIENT;
 use quorate_resp::{ClientCommand, ClientFilter, ClientKind, Protocol, Reply};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Instant;
 use tokio::sync::Notify;
 
 /// The error for a command that needs the role root.

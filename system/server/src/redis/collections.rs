@@ -5,7 +5,7 @@ use bytes::Bytes;
 use quorate_base::Dice;
 use quorate_host::eventual::{Refusal, Value};
 use quorate_resp::{Command, Protocol, Reply, ScanOptions};
-use std::hash::{BuildHasher, DefaultHasher, Hasher, RandomState};
+use std::hash::{DefaultHasher, Hasher};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 
@@ -190,7 +190,7 @@ fn tell_fields(fields: &[(&Bytes, Bytes)], reply: &mut Reply<'_>) {
 
 /// Random numbers with a random seed.
 pub fn dice() -> Dice {
-    Dice::new(RandomState::new().build_hasher().finish())
+    Dice::new(quorate_env::random())
 }
 
 /// Different random entries, at most `count`.

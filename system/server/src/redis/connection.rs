@@ -91,6 +91,7 @@ pub async fn serve(redis: Arc<Redis>, router: Arc<Router>, stream: Stream) {
         silence: Silence::No,
     };
     tokio::select! {
+        biased;
         () = connection.serve(stream) => {}
         () = client.killed.notified() => {}
     }
@@ -139,7 +140,7 @@ impl Connection {
             return self.output.len() < MAX_UNREAD;
         }
         self.session.refresh().await;
-        let (mut count, mut accesses, begun) = (0, Vec::new(), std::time::Instant::now());
+        let (mut count, mut accesses, begun) = (0, Vec::new(), quorate_env::Instant::now());
         while self.output.len() < MAX_UNREAD && !self.session.is_closing() {
             parser.set_authenticated(self.session.is_authenticated());
             let error = match parser.read(input, arguments) {

@@ -40,10 +40,10 @@ pub use databases::create_default;
 use crate::service::Service;
 use clients::Clients;
 use databases::Databases;
+use quorate_env::Instant;
 use quorate_host::Failure;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::time::Instant;
 
 /// The most bytes of one argument.
 const MAX_ARGUMENT: usize = 8 << 20;

@@ -233,7 +233,7 @@ pub async fn next_ids(service: &Service, count: Option<u64>, reply: &mut Reply<'
 
 /// Answers `TIME`.
 pub fn time(reply: &mut Reply<'_>) {
-    let now = quorate_host::time_of_day();
+    let now = quorate_env::time_of_day();
     reply.array(2);
     reply.bulk(now.as_secs().to_string());
     reply.bulk(now.subsec_micros().to_string());

@@ -154,7 +154,7 @@ impl Session {
         self.closer = JoinSet::new();
         if let Some(login) = login.clone() {
             let (host, client) = (self.redis.service.host.clone(), self.client.clone());
-            self.closer.spawn(async move {
+            quorate_env::spawn_in(&mut self.closer, async move {
                 login.ended(&host).await;
                 client.killed.notify_one();
             });

@@ -26,7 +26,7 @@ impl Whole {
 
     /// Waits until a new keyspace has its first map, and can be used.
     pub async fn await_ready(&self) -> Result<(), Status> {
-        let (reach, begun) = (self.reach(), std::time::Instant::now());
+        let (reach, begun) = (self.reach(), quorate_env::Instant::now());
         while self.status(self.id).await.is_none_or(|status| status.map.epoch == 0) {
             if begun.elapsed() > CREATION_PATIENCE {
                 return Err(Status::unavailable(

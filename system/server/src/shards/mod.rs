@@ -88,7 +88,7 @@ impl Whole {
             return work.await;
         }
         // If the client goes away, the transaction still ends and releases its locks.
-        tokio::spawn(work).await.unwrap_or_else(|_| Err(errors::stopped()))
+        quorate_env::spawn(work).await.unwrap_or_else(|_| Err(errors::stopped()))
     }
 }
 

@@ -4,13 +4,14 @@ use super::{Whole, locked, serve};
 use crate::service::Service;
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::{CallError, GroupId, Host, IncomingCall, MAX_CALL_BYTES};
 use quorate_shard::{Call, Chore, Cluster, Lost, Memory};
 use quorate_store::codec;
 use quorate_store::shard::{Codec, Reply};
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The pause before a coordinator tries again.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -84,7 +85,7 @@ impl Cluster for Reach {
 
     fn later(&self, chore: Chore) {
         let reach = self.whole.reach();
-        tokio::spawn(async move { chore.run(&reach).await });
+        quorate_env::spawn(async move { chore.run(&reach).await });
     }
 
     async fn pause(&self) {

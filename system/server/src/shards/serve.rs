@@ -169,7 +169,7 @@ async fn propose(service: &Arc<Service>, host: &Host, step: Step) -> Result<Repl
         if is_urgent && !std::mem::replace(&mut outbox.is_scheduled, true) {
             let service = service.clone();
             // The task runs after the other tasks of this thread that are ready, so their steps are in time.
-            tokio::spawn(async move { flush(&service, group) });
+            quorate_env::spawn(async move { flush(&service, group) });
         }
     }
     replied.await.unwrap_or_else(|_| Err(lost(host, &Failure::Stopped)))
@@ -188,7 +188,7 @@ pub(super) fn flush(service: &Service, group: u64) {
         let is_large = matches!(step, Step::Stage { .. });
         entry.push((step, waiting));
         if number == count || is_large || bytes > ENTRY.0 || entry.len() == ENTRY.1 {
-            tokio::spawn(append(host.clone(), std::mem::take(&mut entry)));
+            quorate_env::spawn(append(host.clone(), std::mem::take(&mut entry)));
             bytes = 0;
         }
     }
@@ -198,6 +198,7 @@ async fn append(host: Host, entry: Vec<(Step, Waiting)>) {
     let (steps, waiting): (Vec<_>, Vec<_>) = entry.into_iter().unzip();
     let mut closed = host.closed();
     let result = tokio::select! {
+        biased;
         result = host.propose(Caller::default(), Action::Shard(steps), usize::MAX) => result,
         _ = closed.wait_for(|closed| *closed) => Err(Failure::Stopped),
     };

@@ -8,6 +8,7 @@ use super::{Shared, Whole, locked, serve};
 use crate::keyspace::placement;
 use crate::service::Service;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::{GroupId, Host};
 use quorate_node::placement::Placement;
 use quorate_shard::{Call, Cluster, Goal, Led, Mover, Sweeper, leader_moves, may_retire, statuses};
@@ -15,7 +16,7 @@ use quorate_store::shard::FIRST_KEY;
 use quorate_store::{Action, KeyspaceChange, Keyspaces};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
@@ -71,9 +72,9 @@ fn leads(host: &Host) -> bool {
 pub async fn run(service: &Arc<Service>) {
     if let Some(mut incoming) = service.host.incoming_calls() {
         let service = service.clone();
-        tokio::spawn(async move {
+        quorate_env::spawn(async move {
             while let Some(call) = incoming.recv().await {
-                tokio::spawn(answer(service.clone(), call));
+                quorate_env::spawn(answer(service.clone(), call));
             }
         });
     }
@@ -107,7 +108,7 @@ async fn tend(service: &Arc<Service>) {
             let generation = directory.catalogue.get(*id).map_or(0, |whole| whole.generation);
             if leads(&service.host) && movers.get(id).is_none_or(|(known, _)| *known != generation)
             {
-                movers.insert(*id, (generation, tokio::spawn(reach_goal(whole, generation))));
+                movers.insert(*id, (generation, quorate_env::spawn(reach_goal(whole, generation))));
             }
         }
     }

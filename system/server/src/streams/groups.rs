@@ -5,14 +5,16 @@ use super::convert::{self, refused};
 use super::now_ms;
 use crate::errors;
 use crate::etcd::follow::Follow;
+use quorate_env::Instant;
+use quorate_env::RandomHasher;
 use quorate_host::View;
 use quorate_store::touch::Right;
 use quorate_store::{Draft, KeyRange};
 use quorate_streams::group::{self, Group, Receive, Received, Settings, Settle};
 use quorate_streams::{Log, check_name, keys};
 use quorate_wire::native::v1 as pb;
-use std::hash::{BuildHasher as _, RandomState};
-use std::time::{Duration, Instant};
+use std::hash::BuildHasher as _;
+use std::time::Duration;
 use tokio::sync::Mutex;
 use tonic::Status;
 
@@ -25,7 +27,7 @@ const DEADLINE_CHECK: Duration = Duration::from_millis(500);
 /// Lets the calls of a group take turns at this member, so that their transactions do not conflict. Some groups share a lock.
 #[derive(Default)]
 pub struct Locks {
-    hasher: RandomState,
+    hasher: RandomHasher,
     locks: [Mutex<()>; 32],
 }
 

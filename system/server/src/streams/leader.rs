@@ -49,6 +49,7 @@ pub async fn pass<Q: Clone, R, A: Future<Output = Result<Response<R>, Status>>>(
     };
     let client = StreamsClient::new(keeper).max_decoding_message_size(usize::MAX);
     let answer = tokio::select! {
+        biased;
         answer = Box::pin(send(client, passed)) => answer,
         () = deposed => return Some(Err(errors::timeout_leader_failed())),
     };

@@ -45,12 +45,12 @@ impl Shared {
 
 /// The time in milliseconds since 1970.
 fn now_ms() -> u64 {
-    quorate_host::time_of_day().as_millis() as u64
+    quorate_env::time_of_day().as_millis() as u64
 }
 
 /// The same for retention, which must not remove events because of a step of the clock.
-fn retention_ms() -> u64 {
-    quorate_host::cautious_time_of_day().as_millis() as u64
+fn retention_ms(service: &Service) -> u64 {
+    service.host.cautious_time_of_day().as_millis() as u64
 }
 
 /// The event streams of one keyspace.

@@ -6,10 +6,11 @@ use super::sequencer::{self, Work};
 use crate::keyspace::quota::Quota;
 use crate::service::Service;
 use quorate_base::NodeId;
+use quorate_env::Instant;
 use quorate_host::Host;
 use quorate_streams::Log;
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tonic::Status;
 
 /// The time between two rounds, and the longest turn of one keyspace in a round.
@@ -57,7 +58,7 @@ async fn sweep(service: &Service, host: &Host, from: &mut String) -> Result<(), 
     while began.elapsed() < EVERY && idle_steps < IDLE_STEPS {
         let step = match Log::recover(&host.view()).map_err(refused)? {
             log if log.head() == 0 => break,
-            log => log.sweep(from, retention_ms()).map_err(refused)?,
+            log => log.sweep(from, retention_ms(service)).map_err(refused)?,
         };
         if step.txn.success.is_empty() {
             idle_steps += 1;

@@ -8,6 +8,8 @@ use super::{now_ms, retention_ms};
 use crate::errors::{self, mismatch, settled};
 use crate::service::Service;
 use crate::transact::not_applied;
+use quorate_env::Instant;
+use quorate_env::Spawner;
 use quorate_host::{GroupId, MAX_PENDING};
 use quorate_store::{Action, Answer, Caller, EngineRead, Fence, Txn};
 use quorate_streams::{Append, Appended, Batch, Error, Log, Retention};
@@ -15,8 +17,7 @@ use quorate_wire::failure::of_code;
 use quorate_wire::native::v1::Outcome;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, Instant};
-use tokio::runtime::Handle;
+use std::time::Duration;
 use tokio::sync::oneshot;
 use tonic::Status;
 
@@ -40,7 +41,7 @@ struct Job {
     bytes: usize,
     fences: Vec<Fence>,
     service: Arc<Service>,
-    runtime: Handle,
+    runtime: Spawner,
     since: Instant,
     answer: oneshot::Sender<Result<Appended, Status>>,
 }
@@ -69,7 +70,7 @@ pub async fn run(
 ) -> Result<Appended, Status> {
     let (answer, answered) = oneshot::channel();
     let bytes = if let Work::Append(append) = &work { append.bytes() } else { 0 };
-    let (runtime, since) = (Handle::current(), Instant::now());
+    let (runtime, since) = (Spawner::current().expect("this is a task"), Instant::now());
     let job = Job { work, bytes, fences, service: service.clone(), runtime, since, answer };
     let is_idle = {
         let mut queues = service.streams.queues.lock();
@@ -83,7 +84,7 @@ pub async fn run(
         is_idle
     };
     if is_idle {
-        tokio::spawn(drain(service.clone()));
+        quorate_env::spawn(drain(service.clone()));
     }
     answered.await.unwrap_or_else(|_| Err(errors::stopped()))
 }
@@ -231,8 +232,10 @@ async fn commit(jobs: &[Job]) -> Result<Results, Status> {
 /// The result of each job on a log, and the transaction with their writes.
 fn decide<V: EngineRead>(log: Log<'_, V>, jobs: &[Job]) -> (Results, Option<Txn>) {
     let alone = match &jobs[0].work {
-        Work::Retain(stream, retention) => log.retain(stream, *retention, retention_ms()),
-        Work::Sweep(from) => log.sweep(from, retention_ms()).map(|sweep| sweep.txn),
+        Work::Retain(stream, retention) => {
+            log.retain(stream, *retention, retention_ms(&jobs[0].service))
+        }
+        Work::Sweep(from) => log.sweep(from, retention_ms(&jobs[0].service)).map(|sweep| sweep.txn),
         Work::Append(_) => {
             let mut batch = Batch::new(log, now_ms());
             let results = jobs.iter().map(|job| match &job.work {

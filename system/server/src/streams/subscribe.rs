@@ -11,6 +11,7 @@ use crate::data::outcome::of_read;
 use crate::etcd::follow::Follow;
 use crate::keyspace::usage::CountedWatcher;
 use crate::service::Service;
+use quorate_env::Instant;
 use quorate_host::View;
 use quorate_store::KeyRange;
 use quorate_streams::{Log, Read};
@@ -18,7 +19,7 @@ use quorate_wire::failure;
 use quorate_wire::native::v1::{StreamSubscribeRequest, StreamSubscribeResponse};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_stream::{Stream, StreamExt as _};
@@ -62,7 +63,7 @@ pub async fn open(
     subscription.read.after = after.unwrap_or(log.head());
     log.check_position(subscription.read.after).map_err(refused)?;
     let (sender, receiver) = mpsc::channel(1);
-    tokio::spawn(subscription.send_to(sender));
+    quorate_env::spawn(subscription.send_to(sender));
     let explain =
         |status| if failure::of_status(&status).is_some() { status } else { of_read(&status) };
     let responses = leader_watch::guard(ReceiverStream::new(receiver), ending);
@@ -87,6 +88,7 @@ impl Subscription {
     async fn send_to(mut self, sender: mpsc::Sender<Result<StreamSubscribeResponse, Status>>) {
         while let Ok(permit) = sender.reserve().await {
             let response = tokio::select! {
+                biased;
                 response = self.next() => response,
                 () = sender.closed() => return,
             };

@@ -1,7 +1,6 @@
 //! Reads the caller's span from the header `traceparent` (W3C Trace Context), and generates ids for spans.
 
 use http::HeaderMap;
-use ring::rand::{SecureRandom, SystemRandom};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Most characters of `tracestate` that are passed on. W3C asks for at least this many.
@@ -57,9 +56,7 @@ pub struct Ids {
 impl Ids {
     /// Starts from a random number.
     pub fn new() -> Ids {
-        let mut start = [0; 8];
-        SystemRandom::new().fill(&mut start).expect("the system has randomness");
-        Ids { state: AtomicU64::new(u64::from_ne_bytes(start)) }
+        Ids { state: AtomicU64::new(quorate_env::random()) }
     }
 
     /// The id of a span. It is never zero, which stands for no span.

@@ -1,9 +1,10 @@
 //! Exports spans to the collector: a bounded queue, and a thread that sends its content.
 
 use super::proto::{self, Any, AnyValue, KeyValue};
-use std::sync::{Arc, Condvar, Mutex};
-use std::thread::JoinHandle;
+use quorate_env::Thread;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
+use tokio::sync::Notify;
 use tonic::Status;
 use tonic::client::Grpc;
 use tonic::transport::{Channel, Endpoint};
@@ -77,7 +78,7 @@ pub enum Value {
 #[derive(Debug, Default)]
 pub struct Queue {
     state: Mutex<State>,
-    more: Condvar,
+    more: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -111,10 +112,14 @@ impl Queue {
 
     /// Waits until a message is full or [`EVERY`] has passed. Returns spans, the number of dropped ones, and whether
     /// the queue is closed.
-    fn take(&self) -> (Vec<Finished>, u64, bool) {
-        let is_early = |state: &mut State| state.spans.len() < AT_ONCE && !state.closed;
-        let waited = self.more.wait_timeout_while(self.lock(), EVERY, is_early);
-        let (mut state, _) = waited.expect("no holder of this lock panics");
+    async fn take(&self) -> (Vec<Finished>, u64, bool) {
+        let is_early = || {
+            let state = self.lock();
+            state.spans.len() < AT_ONCE && !state.closed
+        };
+        let deadline = quorate_env::Instant::now() + EVERY;
+        while is_early() && tokio::time::timeout_at(deadline, self.more.notified()).await.is_ok() {}
+        let mut state = self.lock();
         let count = state.spans.len().min(AT_ONCE);
         let spans = state.spans.drain(..count).collect();
         (spans, std::mem::take(&mut state.lost), state.closed)
@@ -126,19 +131,17 @@ impl Queue {
 }
 
 /// Starts the thread that exports spans until the queue is closed and empty.
-pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<JoinHandle<()>, String> {
+pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<Thread, String> {
     let collector = &options.collector;
     let endpoint = Endpoint::from_shared(format!("http://{collector}"))
         .map_err(|error| format!("{collector:?} is no address of a collector: {error}"))?;
     let endpoint = endpoint.connect_timeout(PATIENCE).timeout(PATIENCE);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
     let resource = resource(options);
-    let work = move || {
-        let channel = runtime.block_on(async { endpoint.connect_lazy() });
+    let work = async move || {
+        let channel = endpoint.connect_lazy();
         let mut works = true;
         loop {
-            let (spans, lost, closed) = queue.take();
+            let (spans, lost, closed) = queue.take().await;
             let is_last = closed && spans.len() < AT_ONCE;
             if lost > 0 {
                 tracing::warn!(
@@ -147,7 +150,7 @@ pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<JoinHandle<()>
             }
             if !spans.is_empty() {
                 let patience = if closed { AT_THE_END } else { PATIENCE };
-                let sent = runtime.block_on(send(&channel, message(&resource, spans), patience));
+                let sent = send(&channel, message(&resource, spans), patience).await;
                 // Logged only when the state changes, because a collector that fails does so for a while.
                 match &sent {
                     Ok(()) if !works => tracing::info!("the collector takes spans again"),
@@ -162,7 +165,7 @@ pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<JoinHandle<()>
             }
         }
     };
-    let thread = std::thread::Builder::new().name("traces".into()).spawn(work);
+    let thread = quorate_env::thread("traces", work);
     thread.map_err(|error| error.to_string())
 }
 
@@ -174,8 +177,7 @@ async fn send(
     let is_transports = |status: &Status| std::error::Error::source(status).is_some();
     let exchange = async {
         match export(channel, message.clone()).await {
-            // The connection may have been closed while there was nothing to send. This thread reads only while it sends, so
-            // the first message then fails and is sent again.
+            // The connection may have been closed while there was nothing to send.
             Err(status) if is_transports(&status) => export(channel, message).await,
             answered => answered,
         }

@@ -21,9 +21,10 @@ pub use export::{TraceOptions, Value};
 
 use context::{Ids, Remote};
 use export::{Finished, Queue, SpanIds};
+use quorate_env::Instant;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 use tonic::Code;
 
 /// The unit of [`TraceOptions::sampling_per_million`].
@@ -36,7 +37,7 @@ pub struct Tracer {
     /// A trace is recorded when its lower 63 bits are less than this.
     threshold: u64,
     queue: Arc<Queue>,
-    thread: std::sync::Mutex<Option<std::thread::JoinHandle<()>>>,
+    thread: std::sync::Mutex<Option<quorate_env::Thread>>,
 }
 
 /// A span under way. Dropping it ends it.
@@ -109,7 +110,7 @@ impl Tracer {
             parent,
             name,
             is_call,
-            start: SystemTime::UNIX_EPOCH + quorate_host::time_of_day(),
+            start: SystemTime::UNIX_EPOCH + quorate_env::time_of_day(),
             took: Duration::ZERO,
             attributes: Vec::new(),
             is_error: false,
@@ -118,11 +119,11 @@ impl Tracer {
     }
 
     /// Sends the remaining spans, for a limited time, and ends the thread.
-    pub fn stop(&self) {
+    pub async fn stop(&self) {
         self.queue.close();
         let thread = self.thread.lock().expect("no holder of this lock panics").take();
         if let Some(thread) = thread {
-            let _ = thread.join();
+            thread.join().await;
         }
     }
 }

@@ -13,8 +13,7 @@
 use super::lsm::sync_dir;
 use super::{LsmEngine, Options, Resources, StateError};
 use crate::files;
-use rustix::fs::{FlockOperation, flock};
-use std::fs::File;
+use quorate_env::fs::{self, Lock};
 use std::path::{Path, PathBuf};
 use std::sync::Weak;
 
@@ -33,15 +32,7 @@ pub struct Generations {
     greatest: u64,
     /// Replaced generations that views may still read.
     replaced: Vec<(u64, Weak<Path>)>,
-    lock: Option<File>,
-}
-
-/// Releases the lock at once. Closing the file is not enough: a child process that another thread
-/// is just starting has a copy of the descriptor until it executes its program.
-impl Drop for Generations {
-    fn drop(&mut self) {
-        let _ = self.lock.as_ref().map(File::unlock);
-    }
+    _lock: Option<Lock>,
 }
 
 /// A generation with its engine.
@@ -70,7 +61,7 @@ impl Generations {
         options: Options,
         resources: &Resources,
     ) -> Result<Generations, StateError> {
-        std::fs::create_dir_all(dir).map_err(StateError::io("create", dir))?;
+        fs::create_directories(dir, fs::SHARED).map_err(StateError::io("create", dir))?;
         let lock = resources.locks().then(|| take_lock(&dir.join(LOCK))).transpose()?;
         let current = match read_pointer(&dir.join(POINTER))? {
             Some(current) => current,
@@ -86,7 +77,7 @@ impl Generations {
             current,
             greatest: current,
             replaced: Vec::new(),
-            lock,
+            _lock: lock,
         };
         generations.remove_unnamed()?;
         Ok(generations)
@@ -154,15 +145,13 @@ impl Generations {
     /// # Errors
     /// When the operating system refuses; calling again is safe.
     pub fn remove_unnamed(&mut self) -> Result<(), StateError> {
-        for entry in std::fs::read_dir(&self.dir).map_err(StateError::io("list", &self.dir))? {
-            let entry = entry.map_err(StateError::io("list", &self.dir))?;
-            let name = entry.file_name();
+        for name in fs::list(&self.dir).map_err(StateError::io("list", &self.dir))? {
             let number = name.to_str().and_then(|name| name.strip_prefix("gen-")?.parse().ok());
             if let Some(number) = number
                 && number != self.current
             {
                 self.greatest = self.greatest.max(number);
-                remove_dir(&entry.path())?;
+                remove_dir(&self.dir.join(name))?;
             }
         }
         sync_dir(&self.dir)
@@ -174,26 +163,16 @@ impl Generations {
 }
 
 fn remove_dir(path: &Path) -> Result<(), StateError> {
-    match std::fs::remove_dir_all(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(StateError::io("remove", path)(error))
-        }
-        Ok(()) | Err(_) => Ok(()),
-    }
+    fs::remove_directory(path).map_err(StateError::io("remove", path))
 }
 
-fn take_lock(path: &Path) -> Result<File, StateError> {
-    let open = File::options().create(true).truncate(false).write(true).open(path);
-    let file = open.map_err(StateError::io("open", path))?;
-    match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-        Ok(()) => Ok(file),
-        Err(rustix::io::Errno::WOULDBLOCK) => Err(StateError::Locked { path: path.into() }),
-        Err(error) => Err(StateError::io("lock", path)(error.into())),
-    }
+fn take_lock(path: &Path) -> Result<Lock, StateError> {
+    let locked = fs::lock(path).map_err(StateError::io("lock", path))?;
+    locked.map_err(|_| StateError::Locked { path: path.into() })
 }
 
 fn read_pointer(path: &Path) -> Result<Option<u64>, StateError> {
-    let text = match std::fs::read_to_string(path) {
+    let text = match fs::read_to_string(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(StateError::io("read", path)(error)),

@@ -1,9 +1,9 @@
-//! The state engine, as its only writer uses it: put, delete, publish, sync.
+//! The LSM tree, as its only writer uses it: put, delete, publish, sync. [`super::LsmEngine`] describes the methods.
 
 use super::budget::Account;
 use super::memtable::{Copier, Memtable};
 use super::resources::Resources;
-use super::state::{State, View};
+use super::state::{State, TreeView};
 use super::worker::{End, Shared};
 use super::{MARK_KEY, MAX_KEY_BYTES, Options, StateError, overflow, repair};
 use bytes::Bytes;
@@ -42,8 +42,7 @@ pub struct Stats {
     pub tombstones: u64,
 }
 
-/// The state engine. The [module](super) documents its guarantees.
-pub struct LsmEngine {
+pub struct TreeEngine {
     state: Arc<State>,
     shared: Arc<Shared>,
     resources: Resources,
@@ -75,25 +74,12 @@ pub struct LsmEngine {
     stats: Stats,
 }
 
-impl LsmEngine {
-    /// Opens the engine in a directory at the last synced state; creates the directory if there is none. Only one
-    /// process may have it open: [`super::Generations`] holds the lock.
-    ///
-    /// # Errors
-    /// When the directory cannot be read or written, or what it holds is damaged.
-    pub fn open(dir: &Path, options: Options) -> Result<LsmEngine, StateError> {
-        LsmEngine::open_with(dir, options, &Resources::of_one(&options))
-    }
-
-    /// Opens one of many engines that share a cache, threads and memory. `options.cache_bytes` is not used.
-    ///
-    /// # Errors
-    /// Those of [`LsmEngine::open`].
+impl TreeEngine {
     pub fn open_with(
         dir: &Path,
         options: Options,
         resources: &Resources,
-    ) -> Result<LsmEngine, StateError> {
+    ) -> Result<TreeEngine, StateError> {
         std::fs::create_dir_all(dir).map_err(StateError::io("create", dir))?;
         remove_leftovers(dir)?;
         repair::limit_level_0(dir)?;
@@ -110,7 +96,7 @@ impl LsmEngine {
         if let Some(parent) = dir.parent().filter(|parent| !parent.as_os_str().is_empty()) {
             sync_dir(parent)?;
         }
-        LsmEngine::over(tree, dir, options, resources)
+        TreeEngine::over(tree, dir, options, resources)
     }
 
     /// Creates the engine with an opened tree and its directory.
@@ -119,7 +105,7 @@ impl LsmEngine {
         dir: &Path,
         options: Options,
         resources: &Resources,
-    ) -> Result<LsmEngine, StateError> {
+    ) -> Result<TreeEngine, StateError> {
         let overflow = overflow::load(dir, &tree)?;
         let newest = tree.get_highest_persisted_seqno().unwrap_or_default();
         let seq = newest.max(overflow::newest_write(&overflow)) + 1;
@@ -134,7 +120,7 @@ impl LsmEngine {
         let state = Arc::new(State { active, sealed: Vec::new(), tables, dir });
         shared.start();
         let (copier, stats) = (Copier::new(), Stats::default());
-        Ok(LsmEngine {
+        Ok(TreeEngine {
             state,
             shared,
             account: resources.common().memory.join(),
@@ -156,54 +142,42 @@ impl LsmEngine {
         })
     }
 
-    /// The mark of the last publish; after opening, the mark of the opened state.
     pub fn mark(&self) -> u64 {
         self.mark
     }
 
-    /// Sets an upper bound for the size of all live entries. A merge of all tables then needs only
-    /// this much free space on the disk, even if the tables that it replaces are larger.
     pub fn note_held(&self, bytes: u64) {
         self.shared.held_bytes.store(bytes, Ordering::Relaxed);
     }
 
-    /// Sets the free space on the disk that merges of tables do not use. For tests: with a value
-    /// above the size of the disk, no merge starts.
     pub fn keep_free(&self, bytes: u64) {
         self.shared.kept_free.store(bytes, Ordering::Relaxed);
     }
 
-    /// True when the caller should publish before it writes more. Otherwise a caller that combines
-    /// several small batches may exceed a memtable, and such a batch is written to disk twice.
     pub fn wants_publish(&self) -> bool {
         let unpublished = self.state.active.bytes() - self.published_bytes;
         self.before_spill.is_some() || unpublished >= self.options.memtable_bytes / 2
     }
 
-    /// The last published state. Writes since then are not in it.
-    pub fn view(&self) -> View {
+    pub fn view(&self) -> TreeView {
         let pin = self.pins.back().map_or_else(|| Arc::new(self.seq), Arc::clone);
         // Spilled tables have unpublished writes, which readers of the current state cannot distinguish.
         let state = self.before_spill.as_ref().unwrap_or(&self.state).clone();
-        View { state, pin, mark: self.mark }
+        TreeView { state, pin }
     }
 
-    /// A weak reference that can be upgraded while the engine or one of its views exists and may read its files.
     pub fn users(&self) -> Weak<Path> {
         Arc::downgrade(&self.state.dir)
     }
 
-    /// True when everything written was published and is durable.
     pub fn is_settled(&self) -> bool {
         !self.dirty && self.synced() == self.mark
     }
 
-    /// The durations of the flushes since the last call.
     pub fn take_flush_times(&self) -> Vec<Duration> {
         self.shared.take_flush_times()
     }
 
-    /// The current counters.
     pub fn stats(&self) -> Stats {
         let tables = &self.state.tables;
         Stats {
@@ -214,11 +188,6 @@ impl LsmEngine {
         }
     }
 
-    /// Makes everything published durable, waits for that, and returns the durable mark. For shutting down and for
-    /// filling a generation; a running member calls `request_sync`, which does not wait.
-    ///
-    /// # Errors
-    /// When the disk fails; the member must stop.
     pub fn sync(&mut self) -> Result<u64, EngineError> {
         assert!(!self.dirty, "publish before a sync: it covers what was published");
         self.request_sync();
@@ -233,8 +202,6 @@ impl LsmEngine {
         Ok(self.synced())
     }
 
-    /// Waits until nothing is left to flush or to merge, and until the files of merged tables are removed if no view reads
-    /// them. Returns false if merges take longer than `limit`. For tests, benchmarks and offline work.
     pub fn wait_quiet(&mut self, limit: Duration) -> bool {
         let quiet = self.shared.wait(limit, Shared::is_quiet);
         self.adopt_tables();
@@ -379,7 +346,7 @@ impl LsmEngine {
     }
 }
 
-impl EngineRead for LsmEngine {
+impl EngineRead for TreeEngine {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, EngineError> {
         self.state.get(key, u64::MAX)
     }
@@ -393,8 +360,8 @@ impl EngineRead for LsmEngine {
     }
 }
 
-impl Engine for LsmEngine {
-    type View = View;
+impl Engine for TreeEngine {
+    type View = TreeView;
 
     fn put(&mut self, key: &[u8], value: &[u8]) {
         self.write(key, Some(value));
@@ -404,7 +371,7 @@ impl Engine for LsmEngine {
         self.write(key, None);
     }
 
-    fn publish(&mut self, mark: u64) -> Result<View, EngineError> {
+    fn publish(&mut self, mark: u64) -> Result<TreeView, EngineError> {
         assert!(mark >= self.mark, "the mark went back from {} to {mark}", self.mark);
         self.shared.check()?;
         self.stuck.take().map_or(Ok(()), Err)?;
@@ -426,7 +393,7 @@ impl Engine for LsmEngine {
         Ok(self.view())
     }
 
-    fn refresh(&mut self) -> Option<View> {
+    fn refresh(&mut self) -> Option<TreeView> {
         assert!(!self.dirty, "what is written is published first");
         if self.account.is_asked() {
             self.seal();
@@ -450,7 +417,7 @@ impl Engine for LsmEngine {
     }
 }
 
-impl Drop for LsmEngine {
+impl Drop for TreeEngine {
     /// Ends the background work. Writes that were not synced are dropped: the replicated log has them.
     fn drop(&mut self) {
         self.shared.stop();
@@ -485,6 +452,6 @@ fn remove_leftovers(dir: &Path) -> Result<(), StateError> {
 
 /// Makes the names in a directory durable.
 pub(super) fn sync_dir(dir: &Path) -> Result<(), StateError> {
-    let open = std::fs::File::open(dir);
+    let open = quorate_env::fs::File::open(dir);
     open.and_then(|file| file.sync_all()).map_err(StateError::io("sync", dir))
 }

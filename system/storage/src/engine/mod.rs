@@ -31,10 +31,13 @@
 //! [`MAX_KEY_BYTES`], a limit of the table format; the store must refuse longer ones. A delete takes room until a merge
 //! into the last level drops it; when a tenth of all entries are deletes, such a merge is forced.
 //!
+//! **In a simulation** the tree and its threads are absent: `simulated.rs` keeps the same guarantees with one file.
+//!
 //! [`Generations`] replaces one engine by another, to install a leader's snapshot. [`RowCache`] makes reads of single keys faster.
 
 mod budget;
 mod disposal;
+mod either;
 mod error;
 mod generations;
 mod lsm;
@@ -45,6 +48,7 @@ mod overflow;
 mod repair;
 mod resources;
 mod row_cache;
+mod simulated;
 mod sorted;
 mod state;
 mod tables;
@@ -53,12 +57,12 @@ mod tests;
 mod turns;
 mod worker;
 
+pub use either::{LsmEngine, View};
 pub use error::StateError;
 pub use generations::{Generations, OpenGeneration};
-pub use lsm::{LsmEngine, Stats};
+pub use lsm::Stats;
 pub use resources::{Limits, Resources};
 pub use row_cache::{Cached, RowCache};
-pub use state::View;
 
 /// The longest key, in bytes; the shortest has one byte. The engine panics on longer keys.
 pub const MAX_KEY_BYTES: usize = 65_535;

@@ -102,7 +102,10 @@ impl Resources {
             memory: Budget::new(limits.memtable_bytes),
         });
         let (garbage, received) = channel();
-        let mut started = vec![spawn("state-free", move || disposal::free_all(received))];
+        // The engine of a simulated machine needs no thread.
+        let threads = if quorate_env::is_simulated() { 0 } else { threads };
+        let free = || spawn("state-free", move || disposal::free_all(received));
+        let mut started = Vec::from_iter((threads > 0).then(free));
         for _ in 0..threads {
             let (flushes, merges) = (common.clone(), common.clone());
             started.push(spawn("state-flush", move || flushes.flushes.work(Shared::flush_turn)));

@@ -49,27 +49,15 @@ impl State {
     }
 }
 
-/// An immutable snapshot of a published state. It keeps the memtables and tables that existed when it was made, and no
-/// later ones.
 #[derive(Clone)]
-pub struct View {
+pub struct TreeView {
     pub(super) state: Arc<State>,
     /// The view consists of the writes with smaller sequence numbers. As long as a view shares this pin, the writer
     /// keeps the versions that the view reads.
     pub(super) pin: Arc<u64>,
-    pub(super) mark: u64,
 }
 
-crate::send_and_sync!(View { state, pin, mark });
-
-impl View {
-    /// The mark of the publish that made this view.
-    pub fn mark(&self) -> u64 {
-        self.mark
-    }
-}
-
-impl EngineRead for View {
+impl EngineRead for TreeView {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, EngineError> {
         self.state.get(key, *self.pin)
     }

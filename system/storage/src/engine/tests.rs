@@ -1,7 +1,8 @@
 //! The manifest counts the runs of a level in one byte, and every flush adds a run. These tests
 //! flush more often than that without merges, and open directories that already have too many runs.
 
-use super::{Limits, LsmEngine, MARK_KEY, Options, Resources, repair};
+use super::lsm::TreeEngine;
+use super::{Limits, MARK_KEY, Options, Resources, repair};
 use lsm_tree::compaction::filter::{CompactionFilter, Context, Factory, ItemAccessor, Verdict};
 use lsm_tree::{AbstractTree, AnyTree, Config, SequenceNumberCounter};
 use quorate_engine::{Engine, EngineRead};
@@ -15,6 +16,10 @@ const SMALL: Options =
 
 /// More flushes than a manifest can count runs.
 const FLUSHES: u64 = 300;
+
+fn open(dir: &Path) -> Result<TreeEngine, super::StateError> {
+    TreeEngine::open_with(dir, SMALL, &Resources::of_one(&SMALL))
+}
 
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -42,7 +47,7 @@ fn model(flushes: u64) -> Model {
     model
 }
 
-fn flush(engine: &mut LsmEngine, mark: u64) {
+fn flush(engine: &mut TreeEngine, mark: u64) {
     for (key, value) in writes(mark) {
         match value {
             Some(value) => engine.put(&key, &value),
@@ -54,7 +59,7 @@ fn flush(engine: &mut LsmEngine, mark: u64) {
 }
 
 /// Compares the whole state with the model at the engine's mark.
-fn assert_whole(engine: &LsmEngine, flushes: u64) {
+fn assert_whole(engine: &TreeEngine, flushes: u64) {
     assert_eq!(engine.mark(), flushes);
     let expected = model(flushes);
     let pairs = engine.range(b"", None).map(Result::unwrap);
@@ -81,7 +86,7 @@ fn files(dir: &Path) -> Vec<String> {
 fn a_disk_without_room_for_merges_takes_any_number_of_flushes() {
     let dir = tempfile::tempdir().unwrap();
     let without_merges = || {
-        let engine = LsmEngine::open(dir.path(), SMALL).unwrap();
+        let engine = open(dir.path()).unwrap();
         engine.keep_free(u64::MAX);
         engine
     };
@@ -105,7 +110,7 @@ fn a_disk_without_room_for_merges_takes_any_number_of_flushes() {
     let tree = config(dir.path()).open().expect("its manifest is whole");
     assert!(tree.l0_run_count() < 10, "level 0 still has {} runs", tree.l0_run_count());
     drop(tree);
-    assert_whole(&LsmEngine::open(dir.path(), SMALL).unwrap(), FLUSHES);
+    assert_whole(&open(dir.path()).unwrap(), FLUSHES);
 }
 
 /// Blocks merges of the tree at their first entry while the lock is held.
@@ -133,11 +138,11 @@ fn merging(
     dir: &Path,
     gate: &Arc<Mutex<()>>,
     resources: &Resources,
-) -> (LsmEngine, lsm_tree::Tree) {
+) -> (TreeEngine, lsm_tree::Tree) {
     let filter: Arc<dyn Factory> = Arc::new(Gate(gate.clone()));
     let tree = config(dir).with_compaction_filter_factory(Some(filter)).open().unwrap();
     let AnyTree::Standard(merged) = tree.clone() else { panic!("values lie beside their keys") };
-    let mut engine = LsmEngine::over(tree, dir, SMALL, resources).unwrap();
+    let mut engine = TreeEngine::over(tree, dir, SMALL, resources).unwrap();
     let deadline = Instant::now() + Duration::from_secs(30);
     while !merged.is_compacting() {
         assert!(Instant::now() < deadline, "no merge began");
@@ -165,7 +170,7 @@ fn flushes_go_on_while_a_merge_takes_long() {
     assert_whole(&engine, last);
     assert!(merged.l0_run_count() < 10);
     drop((engine, merged));
-    assert_whole(&LsmEngine::open(dir.path(), SMALL).unwrap(), last);
+    assert_whole(&open(dir.path()).unwrap(), last);
 }
 
 #[test]
@@ -176,7 +181,7 @@ fn a_long_merge_of_one_engine_does_not_stop_the_others() {
     let resources = Resources::new(Limits::small());
     let (slow, merged) = merging(&dir.path().join("slow"), &gate, &resources);
     let other = dir.path().join("other");
-    let mut other = LsmEngine::open_with(&other, SMALL, &resources).unwrap();
+    let mut other = TreeEngine::open_with(&other, SMALL, &resources).unwrap();
     (1..=20).for_each(|mark| flush(&mut other, mark));
     assert!(other.wait_quiet(Duration::from_secs(60)), "its merges wait for the other engine");
     assert_whole(&other, 20);
@@ -221,12 +226,12 @@ fn a_directory_with_more_runs_than_its_manifest_counts_is_opened() {
     assert_ne!(std::fs::read(&current).unwrap(), old);
     std::fs::write(&current, old).unwrap();
 
-    let mut engine = LsmEngine::open(dir.path(), SMALL).unwrap();
+    let mut engine = open(dir.path()).unwrap();
     assert_whole(&engine, FLUSHES + 1);
     flush(&mut engine, FLUSHES + 2);
     assert_whole(&engine, FLUSHES + 2);
     drop(engine);
-    let mut engine = LsmEngine::open(dir.path(), SMALL).unwrap();
+    let mut engine = open(dir.path()).unwrap();
     assert_whole(&engine, FLUSHES + 2);
     assert!(engine.wait_quiet(Duration::from_secs(60)));
     assert_whole(&engine, FLUSHES + 2);

@@ -18,7 +18,7 @@ use super::progress::Progress;
 use crate::ctl::failure::{ERROR, Failure};
 use crate::ctl::global::Global;
 use crate::ctl::output::Output;
-use crate::serve::{self, FlagError};
+use crate::serve::FlagError;
 
 /// Arguments of `snapshot restore`.
 #[derive(Debug, Args)]
@@ -220,7 +220,7 @@ impl Arguments {
         let given = flags
             .into_iter()
             .filter_map(|(name, value)| value.as_ref().map(|value| format!("--{name}={value}")));
-        let config = serve::described_by(&given.collect::<Vec<_>>())
+        let (config, _) = quorate_server::flags::parse(&given.collect::<Vec<_>>())
             .map_err(|FlagError(text)| Failure::arguments(text))?;
         Ok(NewMember {
             members: config.members(),

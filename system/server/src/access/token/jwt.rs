@@ -204,7 +204,7 @@ impl JwtKeys {
     /// Signs a token for a user at an auth revision.
     pub(crate) fn sign(&self, user: &str, signed: &Signed) -> Result<String, JwtError> {
         let signer = self.signer.as_ref().ok_or(JwtError::VerifyOnly)?;
-        let now = quorate_host::time_of_day();
+        let now = quorate_env::time_of_day();
         let head = serde_json::json!({ "alg": self.method, "typ": "JWT" }).to_string();
         let claims = serde_json::json!({
             "username": user, "revision": signed.revision, "exp": (now + self.ttl).as_secs(),
@@ -253,7 +253,7 @@ impl JwtKeys {
             }
         }
         let claims: serde_json::Value = serde_json::from_slice(&decode(claims)?).ok()?;
-        let now = quorate_host::time_of_day().as_secs_f64();
+        let now = quorate_env::time_of_day().as_secs_f64();
         if !is_current(&claims, now)? {
             return None;
         }

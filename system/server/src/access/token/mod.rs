@@ -11,11 +11,9 @@ mod jwt;
 pub use jwt::{JwtError, JwtKeys};
 
 use crate::access::login::Login;
-use crate::errors;
 use bytes::Bytes;
 use quorate_host::Tokens;
 use quorate_store::Auth;
-use ring::rand::{SecureRandom, SystemRandom};
 use std::time::Duration;
 use tonic::Status;
 
@@ -99,7 +97,7 @@ impl TokenOptions {
     pub(crate) fn prefix(&self) -> Result<Option<Bytes>, Status> {
         match self.kind {
             TokenKind::Jwt(_) => Ok(None),
-            TokenKind::Simple => Ok(Some(random_word()?)),
+            TokenKind::Simple => Ok(Some(random_word())),
         }
     }
 
@@ -123,16 +121,15 @@ impl TokenOptions {
     }
 }
 
-fn random_word() -> Result<Bytes, Status> {
-    let random = SystemRandom::new();
+fn random_word() -> Bytes {
     let mut word = Vec::with_capacity(PREFIX);
     while word.len() < PREFIX {
         let mut byte = [0];
-        random.fill(&mut byte).map_err(|_| errors::no_randomness())?;
+        quorate_env::fill_random(&mut byte);
         // Larger values would make the first letters of the alphabet more frequent.
         if byte[0] < 208 {
             word.push(LETTERS[usize::from(byte[0]) % LETTERS.len()]);
         }
     }
-    Ok(word.into())
+    word.into()
 }

@@ -388,7 +388,7 @@ impl Data for EventualData {
         _request: Request<pb::DataNewOperationIdRequest>,
     ) -> Result<Response<pb::DataNewOperationIdResponse>, Status> {
         Ok(Response::new(pb::DataNewOperationIdResponse {
-            operation_id: self.0.new_operation_id()?,
+            operation_id: self.0.new_operation_id(),
         }))
     }
 

@@ -106,7 +106,7 @@ pub async fn open(
     let mut response = Ok(scan.next().await?);
     scan.known = scan.known.unpinned();
     let (sender, receiver) = mpsc::channel(1);
-    tokio::spawn(async move {
+    quorate_env::spawn(async move {
         loop {
             let goes_on =
                 matches!(&response, Ok(part) if !part.continuation.is_empty() && scan.wanted > 0);

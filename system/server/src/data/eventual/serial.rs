@@ -15,7 +15,6 @@ use quorate_store::touch::Right;
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::condition::Expected;
 use quorate_wire::native::v1::{Level, operation, operation_result};
-use ring::rand::{SecureRandom, SystemRandom};
 use std::time::Duration;
 use tonic::Status;
 
@@ -33,13 +32,10 @@ fn no_own_id(id: Option<pb::OperationId>) -> Result<(), Status> {
 
 impl Open {
     /// The first id of a new client; `None` while some member would ignore ids.
-    pub(super) fn new_operation_id(&self) -> Result<Option<pb::OperationId>, Status> {
-        let mut client = [0; 8];
-        let failed = |_| Status::internal("quorate: the system has no random numbers");
-        SystemRandom::new().fill(&mut client).map_err(failed)?;
-        let (client, sequence) = (u64::from_le_bytes(client), time_of_day().as_micros() as u64);
+    pub(super) fn new_operation_id(&self) -> Option<pb::OperationId> {
+        let (client, sequence) = (quorate_env::random(), time_of_day().as_micros() as u64);
         let is_known = self.service.host.level() >= FLAGS_AND_IDS && !self.is_causal();
-        Ok(is_known.then_some(pb::OperationId { client, sequence }))
+        is_known.then_some(pb::OperationId { client, sequence })
     }
 
     /// Puts an operation under the id of its request, if the request has one.

@@ -12,11 +12,12 @@ use crate::shards::{Whole, failed};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use quorate_env::Instant;
 use quorate_shard::{Call, Cluster, Error, Lost, Position, Watch};
 use quorate_store::shard::{Codec, Query, Reply};
 use quorate_store::{Event, KeyRange, StoreError};
 use quorate_wire::native::v1 as pb;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_stream::wrappers::ReceiverStream;
@@ -67,8 +68,9 @@ fn spawn<T: Send + 'static, F: Future<Output = Result<(), Status>> + Send + 'sta
 ) -> Answers<T> {
     let (sender, receiver) = mpsc::channel(1);
     let work = send(sender.clone());
-    tokio::spawn(async move {
+    quorate_env::spawn(async move {
         let ended = tokio::select! {
+            biased;
             ended = work => ended,
             () = sender.closed() => return,
         };
@@ -165,7 +167,7 @@ pub async fn watch(
                 sent = Some(Instant::now());
             }
             for (shard, query) in queries {
-                polls.spawn(poll(stream.whole.clone(), shard, query));
+                quorate_env::spawn_in(&mut polls, poll(stream.whole.clone(), shard, query));
             }
             let Some(Ok(polled)) = polls.join_next().await else { return Err(errors::stopped()) };
             let (shard, changes) = polled?;

@@ -334,7 +334,7 @@ pub fn revoke(service: &Service, leases: Vec<i64>) {
         return;
     }
     let (host, limit) = (service.host.clone(), service.limits.max_request_bytes);
-    tokio::spawn(async move {
+    quorate_env::spawn(async move {
         for id in leases {
             // An etcd client may have attached a key of its own.
             let is_empty = host.view().lease_keys(id).is_ok_and(|keys| keys.is_empty());

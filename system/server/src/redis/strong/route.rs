@@ -148,6 +148,7 @@ async fn run(
     }
     let (job, mut closed) = (Job::new(service, user, request)?, service.host.closed());
     tokio::select! {
+        biased;
         result = job.run() => result,
         _ = closed.wait_for(|closed| *closed) => Err(errors::keyspace_closed(&service.host)),
     }

@@ -22,25 +22,28 @@ type Job = Box<dyn FnOnce() + Send>;
 
 /// The background threads. They end when this is dropped and their work is done.
 #[derive(Debug)]
-pub struct BackgroundReads {
-    jobs: Sender<Job>,
+pub struct Background {
+    /// `None` on a simulated machine.
+    jobs: Option<Sender<Job>>,
 }
 
-impl BackgroundReads {
+impl Background {
     /// Starts the threads.
     ///
     /// # Errors
     /// When the operating system cannot start a thread.
-    pub fn start() -> std::io::Result<BackgroundReads> {
-        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+    pub fn start() -> std::io::Result<Background> {
+        if crate::is_simulated() {
+            return Ok(Background { jobs: None });
+        }
         let (jobs, queue) = channel();
         let queue = Arc::new(Mutex::new(queue));
-        for number in 0..(processors / 4).max(1) {
+        for number in 0..(crate::processors() / 4).max(1) {
             let queue = queue.clone();
             let work = move || work(&queue);
             std::thread::Builder::new().name(format!("background-{number}")).spawn(work)?;
         }
-        Ok(BackgroundReads { jobs })
+        Ok(Background { jobs: Some(jobs) })
     }
 
     /// Runs `work` on a background thread, unless the caller has gone away before its turn.
@@ -52,13 +55,18 @@ impl BackgroundReads {
                 drop(sender.send(work()));
             }
         };
-        self.jobs.send(Box::new(job)).expect("the threads outlive their queue");
+        match &self.jobs {
+            Some(jobs) => jobs.send(Box::new(job)).expect("the threads outlive their queue"),
+            None => drop(crate::blocking(job)),
+        }
         done.await.expect("a thread that panics ends the process")
     }
 }
 
 fn work(queue: &Mutex<Receiver<Job>>) {
-    lower_priority();
+    // On Linux `nice` applies to a thread. If it fails, the reads have the usual priority.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::nice(NICE);
     loop {
         // One thread holds the lock while it waits for a job. The others wait for the lock.
         let job = queue.lock().unwrap_or_else(PoisonError::into_inner).recv();
@@ -69,15 +77,6 @@ fn work(queue: &Mutex<Receiver<Job>>) {
     }
 }
 
-/// Lowers the priority of the calling thread. A failure is only logged.
-fn lower_priority() {
-    // On Linux `nice` applies to a thread. Elsewhere it would apply to the whole process.
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::nice(NICE) {
-        tracing::debug!("long reads have no lower priority: {error}");
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -85,7 +84,7 @@ mod tests {
 
     #[tokio::test]
     async fn jobs_run_in_order_unless_they_are_abandoned() {
-        let background = BackgroundReads::start().expect("a thread");
+        let background = Background::start().expect("a thread");
         let (sender, seen) = channel();
         let note = |what: &'static str| {
             let sender = sender.clone();
@@ -109,7 +108,7 @@ mod tests {
     #[tokio::test]
     async fn only_background_threads_have_a_lower_priority() {
         let priority = || rustix::process::getpriority_process(None).expect("its own");
-        let background = BackgroundReads::start().expect("a thread");
+        let background = Background::start().expect("a thread");
         let here = priority();
         assert_eq!(background.run(priority).await, (here + NICE).min(19));
         assert_eq!(priority(), here);

@@ -1,6 +1,6 @@
 //! The place of the member: `--zone` and `--weight`.
 
-use quorate_server::MemberPlaceChange;
+use crate::MemberPlaceChange;
 
 use super::FlagError;
 use super::settings::Settings;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use quorate_server::CorruptionChecks;
+use crate::CorruptionChecks;
 
 use super::FlagError;
 use super::settings::Settings;

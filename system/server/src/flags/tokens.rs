@@ -6,8 +6,8 @@
 use super::FlagError;
 use super::settings::Settings;
 use super::value;
-use quorate_server::audit::AuditOptions;
-use quorate_server::{JwtError, JwtKeys, TokenKind, TokenOptions};
+use crate::audit::AuditOptions;
+use crate::{JwtError, JwtKeys, TokenKind, TokenOptions};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +73,7 @@ fn jwt(options: &BTreeMap<&str, &str>) -> Result<TokenKind, FlagError> {
     let file = |name: &str| {
         let path = options.get(name).filter(|path| !path.is_empty());
         let read = path.map(|path| {
-            std::fs::read(path).map_err(|error| JwtError::File((*path).to_owned(), error))
+            quorate_env::fs::read(path).map_err(|error| JwtError::File((*path).to_owned(), error))
         });
         read.transpose()
     };

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use quorate_server::DiscoveryOptions;
+use crate::DiscoveryOptions;
 
 use super::FlagError;
 use super::settings::Settings;

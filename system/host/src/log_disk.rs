@@ -1,26 +1,30 @@
-//! A disk whose syncs can be delayed or blocked while the member runs: `--chaos-disk`, for experiments.
+//! The disk of the log, whose syncs tests can leave out (`--unsafe-no-fsync`) or delay (`--chaos-disk`).
 //!
 //! A control file sets the delay. If it is missing, empty or says `ok`, there is none. A number delays
 //! every sync by that many milliseconds. `hang` blocks every sync until the file says something else.
 //! Each sync is still performed after its delay, so this experiment never loses an acknowledged write.
 //!
-//! The file is read at every sync, which takes microseconds while a sync takes hundreds. Without the
-//! flag this wrapper is not used.
+//! The file is read at every sync, which takes microseconds while a sync takes hundreds.
 
-use quorate_storage::{Disk, DiskError};
-use std::path::PathBuf;
+use crate::HostOptions;
+use quorate_storage::{Disk, DiskError, RealDisk, RealFile};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How often a delayed sync reads the control file again.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A disk with delayed syncs.
+/// The disk of the log.
 #[derive(Clone)]
-pub struct Delayed<D> {
-    disk: D,
-    control_file: Arc<PathBuf>,
+pub struct LogDisk {
+    disk: RealDisk,
+    syncs: bool,
+    control_file: Option<Arc<Path>>,
 }
+
+/// The log of a member.
+pub type Log = quorate_storage::Log<LogDisk>;
 
 /// What the control file asks for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,18 +41,21 @@ fn sync_delay(text: &str) -> SyncDelay {
     }
 }
 
-impl<D> Delayed<D> {
-    /// Wraps a disk; `control_file` is the control file.
-    pub fn new(disk: D, control_file: PathBuf) -> Delayed<D> {
-        Delayed { disk, control_file: Arc::new(control_file) }
+impl LogDisk {
+    /// Wraps a disk as the options say.
+    pub fn new(disk: RealDisk, options: &HostOptions) -> LogDisk {
+        let control_file = options.chaos_disk.as_deref().map(Arc::from);
+        LogDisk { disk, syncs: !options.unsafe_no_fsync, control_file }
     }
 
     fn sync_delay(&self) -> SyncDelay {
-        std::fs::read_to_string(&*self.control_file)
-            .map_or(SyncDelay::For(Duration::ZERO), |text| sync_delay(&text))
+        let text =
+            self.control_file.as_ref().and_then(|it| quorate_env::fs::read_to_string(it).ok());
+        sync_delay(&text.unwrap_or_default())
     }
 
     /// Blocks for as long as the control file asks. The file may change meanwhile.
+    #[expect(clippy::disallowed_methods, reason = "simulated disks have delays of their own")]
     fn delay_sync(&self) {
         let mut waited = Duration::ZERO;
         loop {
@@ -65,8 +72,8 @@ impl<D> Delayed<D> {
     }
 }
 
-impl<D: Disk> Disk for Delayed<D> {
-    type File = D::File;
+impl Disk for LogDisk {
+    type File = RealFile;
 
     fn path(&self, name: &str) -> String {
         self.disk.path(name)
@@ -94,12 +101,12 @@ impl<D: Disk> Disk for Delayed<D> {
 
     fn sync(&self, file: &Self::File) -> Result<(), DiskError> {
         self.delay_sync();
-        self.disk.sync(file)
+        if self.syncs { self.disk.sync(file) } else { Ok(()) }
     }
 
     fn sync_dir(&self) -> Result<(), DiskError> {
         self.delay_sync();
-        self.disk.sync_dir()
+        if self.syncs { self.disk.sync_dir() } else { Ok(()) }
     }
 
     fn allocate(&self, file: &Self::File, length: u64) -> Result<(), DiskError> {
@@ -139,7 +146,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let control_file = directory.path().join("told");
         let disk = quorate_storage::RealDisk::open(directory.path()).unwrap();
-        let disk = Delayed::new(disk, control_file.clone());
+        let disk =
+            LogDisk { disk: disk, syncs: true, control_file: Some(control_file.as_path().into()) };
         let file = disk.create("file").unwrap();
         disk.sync(&file).unwrap();
         std::fs::write(&control_file, "30").unwrap();

@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate_server::{Config, MemberConfig, Retention, TraceOptions};
+use crate::{Config, MemberConfig, Retention, TraceOptions};
 
 use super::FlagError;
 use super::settings::{Origin, Setting, Settings};
 use super::table::{Effect, Kind};
 use super::value;
+use quorate_env::fs;
 
 /// Longest period of automatic compaction: ten years.
 const LONGEST_HOURS: u64 = 87_600;
@@ -282,8 +283,8 @@ fn routes(
 
 /// Whether the data directory holds a member. If so, the directory and not the flags decides which one starts.
 fn holds_member(path: &Path) -> Result<bool, FlagError> {
-    let is_ours = path.join("meta").exists();
-    if !is_ours && path.join("member").is_dir() {
+    let is_ours = fs::exists(&path.join("meta"));
+    if !is_ours && matches!(fs::entry(&path.join("member")), Ok(fs::Entry::Directory(_))) {
         return Err(FlagError(format!(
             "--data-dir {}: this is a data directory of etcd, which cannot be read; choose another one",
             path.display()
@@ -295,7 +296,7 @@ fn holds_member(path: &Path) -> Result<bool, FlagError> {
 /// Half of the processors, because the node's own threads need the others. More than eight gain nothing.
 fn client_threads(settings: &Settings) -> usize {
     match settings.size("client-threads") {
-        0 => std::thread::available_parallelism().map_or(1, |count| (count.get() / 2).clamp(1, 8)),
+        0 => (quorate_env::processors() / 2).clamp(1, 8),
         threads => threads,
     }
 }

@@ -2,32 +2,33 @@
 
 use std::time::Duration;
 
-use quorate_server::{ConsulOptions, Extensions, MIN_USERS_MAX_AGE};
+use crate::{ConsulOptions, Extensions, MIN_USERS_MAX_AGE};
 
 use super::FlagError;
 use super::settings::Settings;
 use super::value;
+use quorate_host::HostExtensions;
 
 /// Reads the flags.
 ///
 /// # Errors
 /// A flag has a value that it does not take.
 pub fn of(settings: &Settings) -> Result<Extensions, FlagError> {
-    let mut all = Extensions::default();
-    all.place = super::place::of(settings)?;
-    all.client_cert_auth = settings.is("client-cert-auth");
-    all.users_max_age = users_max_age(settings)?;
-    all.listen_redis_urls = super::edge::redis_urls(settings);
-    all.redis_databases =
-        value::databases(settings.text("redis-db")).expect("checked when it was set");
-    all.discovery = super::discovery::options(settings)?;
-    all.consul = consul(settings)?;
-    all.dashboard = settings.is("dashboard");
-    // This path names the running binary even after an upgrade has replaced its file.
-    all.laboratory = all.dashboard.then(|| "/proc/self/exe".into());
-    all.local_cluster = super::local::of(settings);
-    all.host.log_segment_bytes = settings.count("log-segment-bytes");
-    Ok(all)
+    let mut host = HostExtensions::default();
+    host.log_segment_bytes = settings.count("log-segment-bytes");
+    Ok(Extensions {
+        place: super::place::of(settings)?,
+        client_cert_auth: settings.is("client-cert-auth"),
+        users_max_age: users_max_age(settings)?,
+        listen_redis_urls: super::edge::redis_urls(settings),
+        redis_databases: value::databases(settings.text("redis-db"))
+            .expect("checked when it was set"),
+        discovery: super::discovery::options(settings)?,
+        consul: consul(settings)?,
+        dashboard: settings.is("dashboard"),
+        host,
+        ..Extensions::default()
+    })
 }
 
 fn users_max_age(settings: &Settings) -> Result<Duration, FlagError> {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use quorate_server::{Edge, ListenTls, PeerTls, SelfSigned};
+use crate::{Edge, ListenTls, PeerTls, SelfSigned};
 use quorate_tls::{CipherSuites, ClientFiles, ServerFiles, TlsError, Versions};
 
 use super::FlagError;

@@ -1,0 +1,245 @@
+//! Files, with the guarantees of POSIX: contents are durable after a sync of their file, and names after a sync of their directory.
+
+mod real;
+
+use crate::machine;
+use std::ffi::OsString;
+use std::fmt::Debug;
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The permissions of a directory that only its owner may use.
+pub const PRIVATE: u32 = 0o700;
+
+/// The permissions of a directory as the umask allows them.
+pub const SHARED: u32 = 0o777;
+
+/// How a file is opened.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Open {
+    /// An existing file for reading, or a directory for a sync.
+    Read,
+    /// An existing file for reading and writing.
+    Update,
+    /// A file that must not exist, and that only its owner may use.
+    New,
+    /// An empty file in place of any with its name.
+    Replace,
+}
+
+/// What a name stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Entry {
+    /// A file with this length.
+    File(u64),
+    /// A directory with these permissions.
+    Directory(u32),
+    /// A device, a pipe or a socket.
+    Other,
+}
+
+/// A lock on a file, which ends when this is dropped or the process ends.
+pub type Lock = Box<dyn Debug + Send + Sync + std::panic::RefUnwindSafe + std::panic::UnwindSafe>;
+
+/// A file system. The functions of this module describe its methods.
+#[allow(missing_docs)]
+pub trait Files: Send + Sync {
+    fn open(&self, path: &Path, how: Open) -> io::Result<Box<dyn OpenFile>>;
+    fn entry(&self, path: &Path) -> io::Result<Entry>;
+    fn list(&self, directory: &Path) -> io::Result<Vec<OsString>>;
+    fn create_directory(&self, path: &Path, permissions: u32) -> io::Result<()>;
+    fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
+    fn remove_file(&self, path: &Path) -> io::Result<()>;
+    fn remove_directory(&self, path: &Path) -> io::Result<()>;
+    fn free_bytes(&self, path: &Path) -> io::Result<u64>;
+    fn lock(&self, path: &Path) -> io::Result<Result<Lock, String>>;
+}
+
+/// An open file or directory.
+pub trait OpenFile:
+    Debug + Send + Sync + std::panic::RefUnwindSafe + std::panic::UnwindSafe
+{
+    /// The length in bytes.
+    fn length(&self) -> io::Result<u64>;
+
+    /// Reads some bytes, and none at the end of the file.
+    fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize>;
+
+    /// Writes all bytes.
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
+
+    /// Makes the contents durable: the bytes and the length of a file, or the names in a directory.
+    fn sync_all(&self) -> io::Result<()>;
+
+    /// Makes the bytes and the length of a file durable, and not its times.
+    fn sync_data(&self) -> io::Result<()> {
+        self.sync_all()
+    }
+
+    /// Grows the file to a length with zeros that are written and synced.
+    fn allocate(&self, length: u64) -> io::Result<()>;
+
+    /// Fills the buffer.
+    fn read_exact_at(&self, mut buffer: &mut [u8], mut offset: u64) -> io::Result<()> {
+        while !buffer.is_empty() {
+            match self.read_at(buffer, offset) {
+                Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
+                Ok(count) => (buffer, offset) = (&mut buffer[count..], offset + count as u64),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn files() -> Arc<dyn Files> {
+    machine::current().map_or_else(|| Arc::new(real::Real) as _, |machine| machine.files())
+}
+
+/// An open file with a position.
+#[derive(Debug)]
+pub struct File {
+    file: Box<dyn OpenFile>,
+    position: u64,
+}
+
+impl File {
+    /// Opens a file for reading.
+    pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
+        File::with(path, Open::Read)
+    }
+
+    /// Opens or creates a file.
+    pub fn with(path: impl AsRef<Path>, how: Open) -> io::Result<File> {
+        Ok(File { file: files().open(path.as_ref(), how)?, position: 0 })
+    }
+}
+
+impl Deref for File {
+    type Target = dyn OpenFile;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.file
+    }
+}
+
+impl Read for File {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.file.read_at(buffer, self.position).inspect(|count| self.position += *count as u64)
+    }
+}
+
+impl Write for File {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.file.write_all_at(bytes, self.position)?;
+        self.position += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Seek for File {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let position = match to {
+            SeekFrom::Start(position) => Some(position),
+            SeekFrom::Current(by) => self.position.checked_add_signed(by),
+            SeekFrom::End(by) => self.length()?.checked_add_signed(by),
+        };
+        self.position = position.ok_or(ErrorKind::InvalidInput)?;
+        Ok(self.position)
+    }
+}
+
+/// The bytes of a file, or of a pipe.
+pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    if !machine::is_simulated() {
+        return std::fs::read(path);
+    }
+    let mut bytes = Vec::new();
+    File::open(path)?.read_to_end(&mut bytes).map(|_| bytes)
+}
+
+/// The text of a file.
+pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
+    io::read_to_string(&read(path)?[..])
+}
+
+/// What a name stands for, after all symbolic links.
+pub fn entry(path: &Path) -> io::Result<Entry> {
+    files().entry(path)
+}
+
+/// Whether a name stands for something.
+pub fn exists(path: &Path) -> bool {
+    entry(path).is_ok()
+}
+
+/// The absolute path without symbolic links. A simulated file system has none.
+pub fn canonicalize(path: &Path) -> io::Result<PathBuf> {
+    if machine::is_simulated() { Ok(path.to_owned()) } else { path.canonicalize() }
+}
+
+/// The names in a directory, in ascending order.
+pub fn list(directory: &Path) -> io::Result<Vec<OsString>> {
+    let mut names = files().list(directory)?;
+    names.sort();
+    Ok(names)
+}
+
+/// The bytes of all files in and below a directory. What cannot be read counts as empty.
+pub fn size(path: &Path) -> u64 {
+    match entry(path) {
+        Ok(Entry::File(length)) => length,
+        Ok(Entry::Directory(_)) => list(path).iter().flatten().map(|it| size(&path.join(it))).sum(),
+        Ok(Entry::Other) | Err(_) => 0,
+    }
+}
+
+/// Creates a directory that must not exist.
+pub fn create_directory(path: &Path, permissions: u32) -> io::Result<()> {
+    files().create_directory(path, permissions)
+}
+
+/// Creates a directory and those above it, unless they exist.
+pub fn create_directories(path: &Path, permissions: u32) -> io::Result<()> {
+    let exists = || matches!(entry(path), Ok(Entry::Directory(_)));
+    if path.as_os_str().is_empty() || exists() {
+        return Ok(());
+    }
+    path.parent().map_or(Ok(()), |parent| create_directories(parent, permissions))?;
+    create_directory(path, permissions).or_else(|error| if exists() { Ok(()) } else { Err(error) })
+}
+
+/// Renames a file or a directory.
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    files().rename(from, to)
+}
+
+/// Removes a file.
+pub fn remove_file(path: &Path) -> io::Result<()> {
+    files().remove_file(path)
+}
+
+/// Removes a directory with everything in it, if it exists.
+pub fn remove_directory(path: &Path) -> io::Result<()> {
+    match files().remove_directory(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+/// The bytes that this process may still write to the file system of a path.
+pub fn free_bytes(path: &Path) -> io::Result<u64> {
+    files().free_bytes(path)
+}
+
+/// Locks a file, which is created if need be. The inner error has the id of the process that holds the lock, or "unknown".
+pub fn lock(path: &Path) -> io::Result<Result<Lock, String>> {
+    files().lock(path)
+}
