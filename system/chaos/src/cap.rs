@@ -11,7 +11,7 @@ use quorate_client::data::Session;
 use quorate_client::native::{KeyspaceKind, KeyspaceSettings, KeyspaceSyncRequest, Level};
 use quorate_client::{Data, WriteError};
 use quorate_local::control::{self, Action, EVERYBODY, Request};
-use quorate_local::directory::MemberEntry;
+use quorate_workloads::Member;
 use tokio::task::JoinSet;
 
 use crate::client::{connect, create_keyspace, data_at, level_name, retry};
@@ -148,7 +148,8 @@ pub(crate) async fn measure(subject: &Subject, tell: &dyn Fn(News)) -> Result<Ve
         tell(News::Event(&format!("{:5.1} s  {words}", begun.elapsed().as_secs_f64())))
     };
     // The places after the first three are spare ones without a member.
-    let Some(members @ [first, second, last]) = subject.members().get(..3) else {
+    let all = subject.addresses();
+    let Some(members @ [first, second, last]) = all.get(..3) else {
         return Err("the experiment needs three members".to_owned());
     };
     say(&format!(
@@ -202,12 +203,12 @@ pub(crate) async fn measure(subject: &Subject, tell: &dyn Fn(News)) -> Result<Ve
 }
 
 impl Usage {
-    fn data(self, member: &MemberEntry, limit: Duration) -> Result<Data, String> {
+    fn data(self, member: &Member, limit: Duration) -> Result<Data, String> {
         Ok((self.configure)(data_at(member, self.kind, limit)?))
     }
 
     /// Writes the first value, and waits until every member returns it.
-    async fn prepare(self, members: &[MemberEntry]) -> Result<(), String> {
+    async fn prepare(self, members: &[Member]) -> Result<(), String> {
         let data = self.data(&members[0], LIMIT)?;
         retry(self.level, async || data.put(self.level, BEFORE).await).await?;
         for member in members {

@@ -23,7 +23,7 @@ use crate::crew::{Crew, Place};
 use crate::fault::Fault;
 use crate::journal::{Journal, map, text};
 use crate::nemesis::Struck;
-use crate::watcher::Lives;
+use quorate_workloads::Lives;
 
 /// The time limit for one request.
 const PATIENCE: Duration = Duration::from_secs(5);

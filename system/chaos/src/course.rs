@@ -1,12 +1,11 @@
 //! The faults and the membership changes of a test, from its start until its report.
 
+use std::cell::RefCell;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use quorate_base::Dice;
-use quorate_check::history::History;
-use quorate_local::directory::MemberEntry;
-use tokio::task::JoinSet;
+use quorate_workloads::{Injected, Lives, Pending, Probe, Test, Workload};
 
 use crate::changer::Changer;
 use crate::crew::{Crew, Place};
@@ -15,161 +14,114 @@ use crate::journal::{Journal, Sample};
 use crate::nemesis::{Nemesis, Struck};
 use crate::report::{Report, strikes};
 use crate::verdict::Judged;
-use crate::watcher::{Lives, Told};
 use crate::{Cluster, Kind, News, Options, Subject};
 
 /// The pause between two reports of progress.
 const PROGRESS: Duration = Duration::from_millis(500);
 
-/// See the module's description.
-pub struct Course {
+/// The real cluster of a workload.
+struct Course<'a> {
+    options: &'a Options,
+    subject: &'a Subject,
+    tell: &'a dyn Fn(News),
     seed: u64,
-    pub dice: Dice,
-    /// The record of the clients.
-    pub journal: Arc<Journal>,
-    /// The faults and the membership changes so far.
-    pub struck: Vec<Struck>,
-    lasted: Duration,
+    lives: Arc<Lives>,
+    /// The faults and the membership changes, how long they went on, and the operations meanwhile.
+    record: RefCell<(Vec<Struck>, Duration, Vec<Sample>)>,
 }
 
-/// What the faults and the membership changes led to.
-pub struct Raged {
-    /// Whether the cluster went on.
-    pub raged: Result<(), String>,
-    /// The verdict on the membership changes, if there were any.
-    pub members: Option<Judged>,
-    /// The final members.
-    pub present: Vec<MemberEntry>,
+/// Runs the workload under faults, writes the page, and returns the results.
+pub async fn run(
+    options: &Options,
+    subject: &Subject,
+    tell: &dyn Fn(News),
+) -> Result<Report, String> {
+    let seed = options.seed.unwrap_or(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
+    let places = subject.members().len();
+    let lives = Arc::new(Lives::new(places));
+    let course =
+        Course { options, subject, tell, seed, lives: lives.clone(), record: RefCell::default() };
+    let mut test = Test::new(&course, subject.addresses(), lives, seed);
+    (test.clients, test.rate, test.out) =
+        (options.clients, options.rate, Some(options.out.clone()));
+    let (workload, histories) = match options.kind {
+        Kind::Strong => (Workload::Default, &["history"][..]),
+        Kind::Eventual => (Workload::Eventual, &["history"][..]),
+        Kind::Causal => (Workload::Causal, &["history"][..]),
+        Kind::Sharded(shards) => {
+            (Workload::Shards(shards), &["bank", "list-append", "rw-register"][..])
+        }
+    };
+    let judged = test.run(workload).await?;
+    let (struck, lasted, samples) = course.record.take();
+    let report = Report {
+        seed,
+        members: subject.members().iter().filter(|member| !member.spare).count(),
+        places,
+        clients: test.clients,
+        lasted,
+        struck,
+        samples,
+        judged,
+        out: options.out.clone(),
+        histories: histories.iter().map(|name| format!("{name}.jsonl")).collect(),
+        has_watches: options.kind == Kind::Strong,
+    };
+    let page = options.out.join("chaos.html");
+    std::fs::write(&page, report.page()).map_err(|e| format!("{}: {e}", page.display()))?;
+    Ok(report)
 }
 
-/// The time since 1970.
-pub fn time_of_day() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
-}
-
-impl Course {
-    /// A test that is about to start. `revision` is the current one of the default keyspace.
-    pub fn new(options: &Options, revision: i64) -> Result<Course, String> {
-        let seed = options.seed.unwrap_or(time_of_day().as_secs());
-        let file = options.out.join("history.jsonl");
-        let journal =
-            Journal::new(&file, revision).map_err(|e| format!("{}: {e}", file.display()))?;
-        let (journal, struck) = (Arc::new(journal), Vec::new());
-        Ok(Course { seed, dice: Dice::new(seed), journal, struck, lasted: Duration::ZERO })
+impl quorate_workloads::Cluster for Course<'_> {
+    fn inject<'a>(&'a self, journal: &'a Arc<Journal>, _: Probe) -> Pending<'a, Injected> {
+        Box::pin(self.rage(journal))
     }
 
-    /// Injects faults for the given time, and stops the journal.
-    ///
-    /// # Errors
-    /// None of the faults can strike this cluster.
-    pub async fn rage(
-        &mut self,
-        options: &Options,
-        subject: &Subject,
-        lives: &Arc<Lives>,
-        told: Option<&Told>,
-        tell: &dyn Fn(News),
-    ) -> Result<Raged, String> {
+    fn say(&self, progress: &str) {
+        (self.tell)(News::Progress(progress.to_owned()));
+    }
+}
+
+impl Course<'_> {
+    /// Injects faults for the given time, and stops the journal. Fails if none of the faults can strike this cluster.
+    async fn rage(&self, journal: &Arc<Journal>) -> Result<Injected, String> {
+        let Course { options, subject, tell, seed, lives, .. } = self;
         let say = |words: &str| tell(News::Event(words));
-        let members = subject.members();
-        let first = members.iter().filter(|member| !member.spare).count();
-        let (seed, journal) = (self.seed, self.journal.clone());
+        let members = subject.addresses();
+        let first = members.iter().filter(|member| !member.is_spare).count();
         say(&format!("seed {seed}, {first} members, for {:?}", options.lasting));
-        let crew = Arc::new(Crew::new(first, members.len()));
-        let dice = self.dice.fork(u64::MAX);
+        let (crew, dice) = (Arc::new(Crew::new(first, members.len())), Dice::new(!seed));
         let (mut nemesis, mut changer) =
-            disturbers(options, subject, &journal, lives, &crew, dice, &say)?;
+            disturbers(options, subject, journal, lives, &crew, dice, &say)?;
         let (raged, changed) = tokio::select! {
             both = rage_and_change(&mut nemesis, &mut changer, options.lasting) => both,
-            () = show_progress(tell, &journal, told) => unreachable!("it never ends"),
+            () = show_progress(*tell, journal) => unreachable!("it never ends"),
         };
-        self.struck.append(&mut nemesis.struck);
-        self.struck.append(&mut changer.struck);
-        self.struck.sort_by_key(|struck| struck.begun);
+        let mut struck = [&nemesis.struck[..], &changer.struck].concat();
+        struck.sort_by_key(|struck| struck.begun);
         journal.stop();
-        self.lasted = journal.begun().elapsed();
+        let (lasted, mut injected) = (journal.begun().elapsed(), Injected::default());
         tell(News::Progress("everybody ends what they are doing".to_owned()));
-        let mut judged = None;
+        let complaints = raged.err().into_iter().chain(subject.ended()).collect();
+        injected.judged.push(Judged::of(
+            "served",
+            complaints,
+            format!("{} faults survived", struck.len()),
+        ));
         if !changer.changes.is_empty() {
             let mut complaints: Vec<String> = changed.err().into_iter().collect();
             complaints.extend(changer.settled().await);
-            judged = Some(Judged::of("members", complaints, changes_told(&self.struck, &crew)));
+            injected.judged.push(Judged::of("members", complaints, changes_told(&struck, &crew)));
         }
-        let voters = crew.at(Place::Voter).into_iter();
-        let present = voters.map(|at| members[at].clone()).collect();
-        Ok(Raged { raged, members: judged, present })
-    }
-
-    /// As [`Course::rage_with`], for keyspaces without a leader. Also returns what the workers recorded.
-    pub async fn rage_at_replicas(
-        &mut self,
-        options: &Options,
-        subject: &Subject,
-        workers: JoinSet<()>,
-        operator: impl Future<Output = ()> + Send + 'static,
-        tell: &dyn Fn(News),
-    ) -> Result<(Judged, History, Vec<Sample>), String> {
-        let served = self.rage_with(options, subject, workers, operator, tell).await?;
-        tell(News::Progress("the replicas exchange what they missed".to_owned()));
-        let (history, samples) = self.journal.finish_all().map_err(|error| error.to_string())?;
-        Ok((served, history, samples))
-    }
-
-    /// Injects faults while `workers` use keyspaces and `operator` moves them. Returns whether the cluster went on.
-    ///
-    /// # Errors
-    /// None of the faults can strike this cluster.
-    pub async fn rage_with(
-        &mut self,
-        options: &Options,
-        subject: &Subject,
-        mut workers: JoinSet<()>,
-        operator: impl Future<Output = ()> + Send + 'static,
-        tell: &dyn Fn(News),
-    ) -> Result<Judged, String> {
-        let lives = Arc::new(Lives::new(subject.members().len()));
-        let operator = JoinSet::from_iter([operator]);
-        let Raged { raged, .. } = self.rage(options, subject, &lives, None, tell).await?;
-        drop(operator);
-        while workers.join_next().await.is_some() {}
-        let mut complaints: Vec<String> = raged.err().into_iter().collect();
-        complaints.extend(subject.ended());
-        Ok(Judged::of("served", complaints, format!("{} faults survived", self.struck.len())))
-    }
-
-    /// Writes the page, and returns the results.
-    pub fn report(
-        self,
-        options: &Options,
-        subject: &Subject,
-        samples: Vec<Sample>,
-        judged: Vec<Judged>,
-    ) -> Result<Report, String> {
-        let Course { seed, struck, lasted, .. } = self;
-        let places = subject.members().len();
-        let members = subject.members().iter().filter(|member| !member.spare).count();
-        let (clients, out) = (options.clients, options.out.clone());
-        let has_watches = options.kind == Kind::Strong;
-        let histories = match options.kind {
-            Kind::Sharded(_) => crate::sharded::histories(),
-            Kind::Strong | Kind::Eventual | Kind::Causal => vec!["history.jsonl".to_owned()],
-        };
-        let report = Report {
-            seed,
-            members,
-            places,
-            clients,
-            lasted,
-            struck,
-            samples,
-            judged,
-            out,
-            histories,
-            has_watches,
-        };
-        let page = options.out.join("chaos.html");
-        std::fs::write(&page, report.page()).map_err(|e| format!("{}: {e}", page.display()))?;
-        Ok(report)
+        injected.present =
+            crew.at(Place::Voter).into_iter().map(|at| members[at].clone()).collect();
+        for it in struck.iter().filter(|struck| struck.fault == Fault::Isolate) {
+            injected
+                .isolations
+                .extend(it.victim.map(|at| (members[at].name.clone(), it.begun..it.ended)));
+        }
+        self.record.replace((struck, lasted, journal.samples()));
+        Ok(injected)
     }
 }
 
@@ -271,15 +223,14 @@ async fn rage_and_change(
     }
 }
 
-async fn show_progress(tell: &dyn Fn(News), journal: &Journal, told: Option<&Told>) {
+async fn show_progress(tell: &dyn Fn(News), journal: &Journal) {
     let (mut before, mut last) = (0, Instant::now());
     loop {
         tokio::time::sleep(PROGRESS).await;
         let [answered, refused, unknown] = journal.counts();
         let rate = (answered - before) as f64 / last.elapsed().as_secs_f64();
-        let watched = told.map(|told| format!(", {} watched", told.count())).unwrap_or_default();
         tell(News::Progress(format!(
-            "{rate:.0} operations/s  {answered} answered, {refused} refused, {unknown} unknown{watched}"
+            "{rate:.0} operations/s  {answered} answered, {refused} refused, {unknown} unknown"
         )));
         (before, last) = (answered, Instant::now());
     }

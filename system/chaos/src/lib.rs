@@ -10,28 +10,18 @@
 //!
 //! The cluster is a local one of the crate `quorate-local`: a new one, or one that already runs. The faults are those of
 //! `quorate node` and the membership changes those of `quorate member`. The clients use the public API, and the judges
-//! use no internal data of the members.
+//! use no internal data of the members. Both are those of `quorate-workloads`, which also run in the simulator.
 
 #![deny(missing_docs)]
 
-mod aftermath;
 pub mod cap;
-mod causal;
 mod changer;
-mod client;
 mod course;
 mod crew;
-mod crowd;
-mod eventual;
 mod fault;
-mod journal;
 mod nemesis;
 mod page;
 mod report;
-mod sharded;
-mod storm;
-mod verdict;
-mod watcher;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -39,6 +29,7 @@ use std::time::Duration;
 use quorate_local::control;
 use quorate_local::directory::{ClusterFile, MemberEntry};
 use quorate_local::within::Within;
+use quorate_workloads::{Member, client, journal, verdict};
 
 pub use fault::Fault;
 pub use report::Report;
@@ -119,14 +110,7 @@ pub enum News<'a> {
 pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
     let runtime = prepare(options)?;
     let subject = Subject::open(options)?;
-    let report = runtime.block_on(async {
-        match options.kind {
-            Kind::Strong => storm::storm(options, &subject, tell).await,
-            Kind::Eventual => eventual::storm(options, &subject, tell).await,
-            Kind::Causal => causal::storm(options, &subject, tell).await,
-            Kind::Sharded(shards) => sharded::storm(options, shards, &subject, tell).await,
-        }
-    });
+    let report = runtime.block_on(course::run(options, &subject, tell));
     let report = match report {
         Ok(report) => report,
         Err(why) => {
@@ -192,7 +176,7 @@ impl Subject {
                 let (is_eventual, mut flags) = (options.kind == Kind::Eventual, flags.clone());
                 let is_fixed = *nodes == 1 || options.kind != Kind::Strong;
                 let spares = if is_fixed { 0 } else { PLACES.saturating_sub(*nodes) };
-                flags.extend(is_eventual.then(eventual::flag));
+                flags.extend(is_eventual.then(|| quorate_workloads::REDIS_DATABASES.to_owned()));
                 let within = Within::start(&directory, *nodes, spares, is_eventual, &flags)?;
                 Ok(Subject::Own { within, directory })
             }
@@ -204,6 +188,16 @@ impl Subject {
             Subject::Own { within, .. } => &within.cluster.members,
             Subject::Running { cluster, .. } => &cluster.members,
         }
+    }
+
+    /// The members, as the workloads know them.
+    fn addresses(&self) -> Vec<Member> {
+        let addresses = |entry: &MemberEntry| {
+            let mut member = Member::new(&entry.name, &entry.client_url);
+            (member.redis, member.is_spare) = (entry.redis.clone(), entry.spare);
+            member
+        };
+        self.members().iter().map(addresses).collect()
     }
 
     fn directory(&self) -> &Path {

@@ -20,7 +20,7 @@ use tokio::time::sleep;
 use crate::crew::{Crew, Place};
 use crate::fault::Fault;
 use crate::journal::{Journal, map, text};
-use crate::watcher::Lives;
+use quorate_workloads::Lives;
 
 /// The number of operations that must be acknowledged during a fault, and again after it.
 const PROGRESS: u64 = 20;

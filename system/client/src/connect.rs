@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use hyper_util::rt::TokioIo;
+use quorate_env::net::Stream;
 use quorate_tls::ClientTls;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpStream, UnixStream};
 
 /// Bytes in both directions, whatever carries them.
 pub(crate) trait Bytes: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -197,18 +197,15 @@ fn is_permanent(error: &io::Error) -> bool {
 impl Connector {
     async fn connect(self) -> io::Result<Connection> {
         let stream = match &self.place {
-            Place::Tcp(address) => {
-                let stream = TcpStream::connect(address).await?;
-                stream.set_nodelay(true)?;
-                self.secure(stream).await?
-            }
-            Place::Unix(path) => self.secure(UnixStream::connect(path).await?).await?,
+            Place::Tcp(address) => Stream::connect(address).await?,
+            Place::Unix(path) => Stream::connect_unix(path).await?,
         };
+        let stream = self.secure(stream).await?;
         self.reach.note_opened();
         Ok(Connection { stream, reach: self.reach, speaks_http2: false })
     }
 
-    async fn secure(&self, stream: impl Bytes + 'static) -> io::Result<Box<dyn Bytes>> {
+    async fn secure(&self, stream: Stream) -> io::Result<Box<dyn Bytes>> {
         let Some((tls, host)) = &self.tls else { return Ok(Box::new(stream)) };
         match tls.connect(host, stream).await {
             Ok(stream) => Ok(Box::new(stream)),

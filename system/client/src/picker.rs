@@ -271,6 +271,7 @@ fn files(options: &Options) -> ClientFiles {
 
 fn endpoint(uri: &str, options: &Options) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(uri.to_owned())?
+        .executor(quorate_env::Executor)
         .connect_timeout(options.dial_timeout)
         .tcp_nodelay(true)
         // A server may close a connection that pings more often; etcd's own client never does so.

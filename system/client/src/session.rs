@@ -27,7 +27,7 @@ impl Client {
         let lease = self.lease_grant(LeaseGrantRequest { ttl, id: 0 }).await?.id;
         let (end, ended) = watch::channel(false);
         let mut renewals = self.keep_alive(lease);
-        let renewing = tokio::spawn(async move {
+        let renewing = quorate_env::spawn(async move {
             while let Ok(Some(_)) = renewals.next().await {}
             end.send_replace(true);
         });

@@ -58,6 +58,11 @@ impl Stream {
         }
     }
 
+    /// Connects to a unix socket.
+    pub async fn connect_unix(path: &Path) -> io::Result<Stream> {
+        Ok(Stream(Open::Unix(UnixStream::connect(path).await?)))
+    }
+
     fn tcp(stream: TcpStream) -> io::Result<Stream> {
         // Otherwise a message of several segments would wait for a delayed acknowledgement.
         stream.set_nodelay(true)?;
@@ -68,6 +73,7 @@ impl Stream {
     pub fn give_up_after(&self, silence: Duration) -> io::Result<()> {
         match &self.0 {
             Open::Tcp(stream) => {
+                #[cfg(target_os = "linux")]
                 sockopt::set_tcp_user_timeout(stream, silence.as_millis() as u32)?;
                 sockopt::set_socket_keepalive(stream, true)?;
                 sockopt::set_tcp_keepidle(stream, Duration::from_secs(2))?;

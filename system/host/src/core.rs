@@ -286,7 +286,20 @@ impl Core {
                 group.queries.answer(token, Err(group.board.why_no_answer()));
             }
             Event::Act(action) => propose_action(group, action),
-            Event::Status { role, term, leader } => group.board.changed(role, term, leader),
+            Event::Status { role, term, leader } => {
+                let leads = role == raft::Role::Leader;
+                // Each election of another keyspace is logged by its winner only.
+                if group.board.changed(role, term, leader) && (leads || group.id == GroupId(0)) {
+                    let leader = leader.map_or("none".to_owned(), |id| id.to_string());
+                    tracing::info!(
+                        group = group.id.0,
+                        term,
+                        leader,
+                        leads,
+                        "the leader has changed"
+                    );
+                }
+            }
             Event::Closed { term } => {
                 group.closed.send_replace(true);
                 self.signal.ended(group.id, term);

@@ -94,8 +94,8 @@ impl StatusBoard {
         self.leader.subscribe()
     }
 
-    /// Called by the core when the role, term or leader changes.
-    pub fn changed(&self, role: Role, term: u64, leader: Option<NodeId>) {
+    /// Called by the core when the role, term or leader changes. Returns true if the leader has changed.
+    pub fn changed(&self, role: Role, term: u64, leader: Option<NodeId>) -> bool {
         {
             let mut status = self.status.lock().expect("no holder of this lock panics");
             if leader != status.leader {
@@ -104,7 +104,7 @@ impl StatusBoard {
             }
             (status.role, status.term, status.leader) = (role, term, leader);
         }
-        self.leader.send_if_modified(|known| std::mem::replace(known, leader) != leader);
+        self.leader.send_if_modified(|known| std::mem::replace(known, leader) != leader)
     }
 
     /// Called by the core after each turn in which the group had work, with its configuration and the positions of its log.

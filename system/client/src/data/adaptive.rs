@@ -86,7 +86,7 @@ impl Data {
             if let Some(route) = plan.as_ref().map(|plan| plan.route) {
                 let (data, key, sender) = (self.clone(), key.clone(), sender.clone());
                 // The task records a late answer too, after the read has ended.
-                tokio::spawn(async move {
+                quorate_env::spawn(async move {
                     drop(sender.send((route, data.ask_and_record(route, key, limit).await)));
                 });
                 tried.push(route);
@@ -95,9 +95,9 @@ impl Data {
             }
             for &route in plan.iter().flat_map(|plan| &plan.probes) {
                 let (data, key) = (self.for_probe(), key.clone());
-                tokio::spawn(
-                    async move { drop(data.ask_and_record(route, key, PROBE_TIMEOUT).await) },
-                );
+                quorate_env::spawn(async move {
+                    drop(data.ask_and_record(route, key, PROBE_TIMEOUT).await)
+                });
             }
             let until =
                 plan.as_ref().map_or(after, |plan| waited.saturating_add(plan.patience).min(after));
@@ -131,7 +131,7 @@ impl Data {
         let mut probes = JoinSet::new();
         for route in self.with_chooser(|it, _| it.routes(preferences)) {
             let (data, key) = (self.for_probe(), Bytes::copy_from_slice(key.as_ref()));
-            probes.spawn(async move {
+            quorate_env::spawn_in(&mut probes, async move {
                 // The first request opens the connection, so its time says little.
                 match timeout(PROBE_TIMEOUT, data.ask(route, key.clone())).await {
                     Ok(_) => drop(data.ask_and_record(route, key, PROBE_TIMEOUT).await),

@@ -15,7 +15,6 @@ pub use consumer::Consumer;
 pub use projection::{Projection, Rows};
 pub use subscription::Subscription;
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -141,8 +140,7 @@ impl Streams {
         mut request: pb::StreamAppendRequest,
     ) -> Result<pb::StreamAppendResponse, StreamError> {
         for event in request.events.iter_mut().filter(|event| event.id.is_empty()) {
-            let random = RandomState::new();
-            event.id = format!("{:016x}{:016x}", random.hash_one(0), random.hash_one(1));
+            event.id = format!("{:016x}{:016x}", quorate_env::random(), quorate_env::random());
         }
         // Versions and positions only grow. After such a refusal, an earlier attempt that is still on its way is refused too.
         let is_lasting = |refusal: &pb::StreamRefusal| {

@@ -71,7 +71,10 @@ impl Streams {
         let mut tasks = JoinSet::new();
         for (index, endpoint) in endpoints.iter().enumerate() {
             let (client, request) = (self.client.only(endpoint)?, request.clone());
-            tasks.spawn(follow(client, request, progress.clone(), index, sender.clone()));
+            quorate_env::spawn_in(
+                &mut tasks,
+                follow(client, request, progress.clone(), index, sender.clone()),
+            );
         }
         let mut any = AnyMember { tasks, batches, progress, failed: BTreeSet::new() };
         let first = any.next().await?;

@@ -296,9 +296,9 @@ async fn revoke(client: &Client, id: i64) -> Result<(), SyncError> {
 impl Drop for OwnedSession {
     fn drop(&mut self) {
         // Without a runtime, or if the call fails, the lease expires by itself.
-        if let (false, Ok(runtime)) = (self.is_revoked, tokio::runtime::Handle::try_current()) {
+        if let (false, Some(runtime)) = (self.is_revoked, quorate_env::Spawner::current()) {
             let (client, lease) = (self.client.clone(), self.lease());
-            runtime.spawn(async move { revoke(&client, lease).await });
+            runtime.spawn(async move { drop(revoke(&client, lease).await) });
         }
     }
 }

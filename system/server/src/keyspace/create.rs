@@ -20,7 +20,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// How long a creation waits until a leaderless keyspace is spread over all members, or a strong one has its read replicas.
 const SPREAD_PATIENCE: Duration = Duration::from_secs(2);
 
-/// The pause between two questions to the replicas of a new eventual keyspace. Members that have not opened it do not answer.
+/// The first, shortest pause between two questions to the replicas of a new eventual keyspace. Members that have not opened it do not answer.
 const ASK_AGAIN: Duration = Duration::from_millis(50);
 
 /// Creates a keyspace, and waits until it can be used.
@@ -144,7 +144,8 @@ async fn await_replicas(service: &Service, keyspace: &Keyspace) -> Result<(), St
     let (begun, needed) = (Instant::now(), keyspace.read_quorum().max(keyspace.write_quorum()));
     let Some(replica) = service.host.eventual(GroupId(keyspace.id)) else { return Ok(()) };
     while let Ok(waiting) = replica.begin_read(b"", Some(needed)) {
-        if let Ok(Ok(_)) = tokio::time::timeout(ASK_AGAIN, waiting.state()).await {
+        if let Ok(Ok(_)) = tokio::time::timeout(ASK_AGAIN + begun.elapsed(), waiting.state()).await
+        {
             break;
         }
         if begun.elapsed() > PATIENCE {

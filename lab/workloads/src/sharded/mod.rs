@@ -3,15 +3,12 @@
 
 mod worker;
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use quorate_base::Dice;
-use quorate_check::history::{Event, History, NEMESIS, Value};
+use quorate_check::history::Value;
 use quorate_client::native::{
     KeyspaceAlterRequest, KeyspaceDescribeRequest, KeyspaceKind, KeyspaceSettings, Sharding,
 };
@@ -19,12 +16,11 @@ use quorate_client::{Client, Error};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::Test;
 use crate::client::{PATIENCE, connect, create_keyspace, retry};
-use crate::course::Course;
 use crate::eventual::change_weights;
-use crate::journal::{Journal, map, text, write_event};
-use crate::verdict::{self, Judged};
-use crate::{News, Options, Report, Subject};
+use crate::journal::{Journal, map, part_of};
+use crate::verdict::Judged;
 use worker::{Worker, Workload};
 
 const KEYSPACE: &str = "orders";
@@ -33,62 +29,53 @@ const MAX_SHARDS: u64 = 64;
 /// The longest pause between two changes of the number of shards, in milliseconds. Some changes begin before the last one has ended.
 const RESHARD_MS: u64 = 5_000;
 
-/// Injects faults for the given time, then lets the judges check the results.
-pub async fn storm(
-    options: &Options,
-    shards: u32,
-    subject: &Subject,
-    tell: &dyn Fn(News),
-) -> Result<Report, String> {
-    let members = subject.members();
+pub async fn run(test: &mut Test<'_>, shards: u32) -> Result<Vec<Judged>, String> {
+    let members = &test.members.clone();
     let settings = KeyspaceSettings { shards, ..KeyspaceSettings::default() };
     create_keyspace(members, KEYSPACE, KeyspaceKind::Strong, settings).await?;
     let urls: Vec<_> = members.iter().map(|member| member.client_url.clone()).collect();
     let client_of = |urls: &[String]| {
         connect(urls, PATIENCE)?.keyspace(KEYSPACE).map_err(|error| error.to_string())
     };
-    let (mut course, client) = (Course::new(options, 0)?, client_of(&urls)?);
-    let (journal, numbers) = (course.journal.clone(), Arc::new(AtomicU64::new(0)));
+    let (journal, client) = (test.journal(0)?, client_of(&urls)?);
+    let numbers = Arc::new(AtomicU64::new(0));
     let worker = |client, dice| Worker::new(client, journal.clone(), numbers.clone(), dice);
-    let mut auditor = worker(client.clone(), course.dice.fork(u64::MAX - 1));
+    let mut auditor = worker(client.clone(), test.dice.fork(u64::MAX - 1));
     auditor.open_accounts().await?;
-    let pace = Duration::from_secs_f64(f64::from(options.clients) / f64::from(options.rate));
+    let pace = test.pace();
     let mut workers = JoinSet::new();
-    for id in 0..usize::from(options.clients) {
+    for id in 0..usize::from(test.clients) {
         // A client of a single member notices stale answers when that member is cut off.
         let asked =
             if id % 2 == 0 { std::slice::from_ref(&urls[id / 2 % urls.len()]) } else { &urls };
-        workers.spawn(worker(client_of(asked)?, course.dice.fork(id as u64)).work(pace));
+        quorate_env::spawn_in(
+            &mut workers,
+            worker(client_of(asked)?, test.dice.fork(id as u64)).work(pace),
+        );
     }
     // The first change begins before the faults, so that even a short test has one.
     let most = counts_around(shards).1;
     retry("the shards cannot be changed", async || reshard(&client, &journal, most).await).await?;
-    let weights = change_weights(members.to_vec(), course.dice.fork(u64::MAX));
+    let weights = change_weights(members.to_vec(), test.dice.fork(u64::MAX));
     let counts =
-        keep_resharding(client.clone(), shards, journal.clone(), course.dice.fork(u64::MAX - 2));
+        keep_resharding(client.clone(), shards, journal.clone(), test.dice.fork(u64::MAX - 2));
     let operator = async {
         tokio::join!(weights, counts);
     };
-    let served = course.rage_with(options, subject, workers, operator, tell).await?;
-    tell(News::Progress("the last keys move, and all keys are read".to_owned()));
+    let injected =
+        test.inject(&journal, test.reads(KEYSPACE)?, workers.join_all(), operator).await?;
+    test.cluster.say("the last keys move, and all keys are read");
     let moved = moved(&client).await;
     let read = auditor.read_everything().await;
     let read =
         Judged::of("readable", Vec::from_iter(read.err()), "all keys after the faults".to_owned());
-    let (history, samples) = journal.finish_all().map_err(|error| error.to_string())?;
-    tell(News::Progress("the checkers work".to_owned()));
-    let mut judged = vec![served, moved, read];
+    let (history, mut judged) = (journal.history()?, [injected.judged, vec![moved, read]].concat());
     for model in Workload::ALL.map(Workload::model) {
-        let (part, file) = (part_of(&history, model), options.out.join(format!("{model}.jsonl")));
-        save(&part, &file).map_err(|error| format!("{}: {error}", file.display()))?;
-        judged.push(verdict::judge(model, model, &part));
+        let part = part_of(&history, model);
+        test.save(model, &part)?;
+        judged.push(test.check(model, model, &part));
     }
-    course.report(options, subject, samples, judged)
-}
-
-/// The files of the workloads' histories.
-pub fn histories() -> Vec<String> {
-    Workload::ALL.iter().map(|workload| format!("{}.jsonl", workload.model())).collect()
+    Ok(judged)
 }
 
 /// The numbers of shards during a test: between half and twice the first number.
@@ -135,17 +122,4 @@ async fn moved(client: &Client) -> Judged {
         Ok(fine) => Judged::of("moved", Vec::new(), fine),
         Err(why) => Judged::of("moved", vec![why], String::new()),
     }
-}
-
-/// The events of one workload, and the faults. In the journal, the key of an event names its workload.
-fn part_of(history: &History, model: &str) -> History {
-    let name = text(model);
-    let own = history.events.iter().filter(|event| event.key == name || event.process == NEMESIS);
-    History::new(own.map(|event| Event { key: Value::Nil, ..event.clone() }).collect())
-}
-
-fn save(history: &History, path: &Path) -> io::Result<()> {
-    let mut file = BufWriter::new(File::create(path)?);
-    history.events.iter().try_for_each(|event| write_event(&mut file, event))?;
-    file.flush()
 }

@@ -3,8 +3,8 @@
 use std::io;
 use std::time::Duration;
 
+use quorate_env::net::Stream;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufStream};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// The time limit for a reply.
@@ -22,7 +22,7 @@ pub enum Reply {
 }
 
 /// A connection with a selected database.
-pub struct Redis(BufStream<TcpStream>);
+pub struct Redis(BufStream<Stream>);
 
 impl Redis {
     /// Connects to the member at a URL.
@@ -31,7 +31,7 @@ impl Redis {
     /// The member does not answer, or does not serve this database.
     pub async fn connect(url: &str, database: usize) -> Result<Redis, String> {
         let address = url.trim_start_matches("redis://").to_owned();
-        let stream = timeout(PATIENCE, TcpStream::connect(address)).await;
+        let stream = timeout(PATIENCE, Stream::connect(&address)).await;
         let stream = stream.map_err(|_| "no connection in time".to_owned())?;
         let mut redis = Redis(BufStream::new(stream.map_err(|error| error.to_string())?));
         match redis.call(&["SELECT", &database.to_string()]).await {

@@ -6,13 +6,13 @@
 //! which open writes took effect and at which revision ([`Journal::resolve`]). Their completions go to the very end of
 //! the history: this claims nothing about when they happened, and leaves the judge nothing to guess.
 
+use quorate_env::Instant;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard};
-use std::time::Instant;
 
 use quorate_check::history::{Event, History, Kind, NEMESIS, Value};
 use serde_json::json;
@@ -36,17 +36,18 @@ pub struct Sample {
     pub at: u32,
     /// Its latency in microseconds.
     pub took: u32,
+    /// Its outcome.
     pub ending: Ending,
 }
 
 /// The changes of one revision: keys with their new values, or `None` for a deletion.
-pub type Changes = Vec<(String, Option<String>)>;
+pub(crate) type Changes = Vec<(String, Option<String>)>;
 /// All changes by revision.
-pub type Log = BTreeMap<i64, Changes>;
+pub(crate) type Log = BTreeMap<i64, Changes>;
 
 /// An operation in progress.
 #[derive(Debug)]
-pub struct Begun {
+pub(crate) struct Begun {
     process: i64,
     f: &'static str,
     key: Value,
@@ -71,9 +72,9 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// An empty journal that also writes to a file. `revision` is the current one of the store.
-    pub fn new(path: &Path, revision: i64) -> io::Result<Journal> {
-        let lines = Some(BufWriter::new(File::create(path)?));
+    /// An empty journal that also writes to a file, if there is one. `revision` is the current one of the store.
+    pub fn new(path: Option<&Path>, revision: i64) -> io::Result<Journal> {
+        let lines = path.map(File::create).transpose()?.map(BufWriter::new);
         let journal = Journal {
             begun: Instant::now(),
             inner: Mutex::new(Inner { lines, ..Inner::default() }),
@@ -89,6 +90,7 @@ impl Journal {
         self.inner.lock().expect("no holder of this lock panics")
     }
 
+    /// When the journal was created.
     pub fn begun(&self) -> Instant {
         self.begun
     }
@@ -98,6 +100,7 @@ impl Journal {
         self.stop.send_replace(true);
     }
 
+    /// Whether the tasks are asked to end.
     pub fn stopped(&self) -> bool {
         *self.stop.borrow()
     }
@@ -109,7 +112,7 @@ impl Journal {
     }
 
     /// A new process number for a client.
-    pub fn process(&self) -> i64 {
+    pub(crate) fn process(&self) -> i64 {
         self.processes.fetch_add(1, Ordering::Relaxed)
     }
 
@@ -131,7 +134,7 @@ impl Journal {
     }
 
     /// Records the start of an operation.
-    pub fn invoke(&self, process: i64, f: &'static str, key: Value, value: Value) -> Begun {
+    pub(crate) fn invoke(&self, process: i64, f: &'static str, key: Value, value: Value) -> Begun {
         let mut inner = self.lock();
         let event = Event { key: key.clone(), ..Event::new(process, Kind::Invoke, f, value) };
         inner.add(self.stamped(event));
@@ -139,22 +142,23 @@ impl Journal {
     }
 
     /// Records an answer that a member gave without the others. It does not show that the cluster goes on.
-    pub fn answered_alone(&self, begun: &Begun, value: Value) {
+    pub(crate) fn answered_alone(&self, begun: &Begun, value: Value) {
         self.finish(begun, Ending::Answered, Some((Kind::Ok, value)));
     }
 
-    pub fn answered(&self, begun: Begun, value: Value) {
+    /// Records an answer.
+    pub(crate) fn answered(&self, begun: Begun, value: Value) {
         self.answered_alone(&begun, value);
         self.acknowledged.fetch_add(1, Ordering::SeqCst);
     }
 
     /// Records that an operation certainly had no effect.
-    pub fn refused(&self, begun: Begun, why: &str) {
+    pub(crate) fn refused(&self, begun: Begun, why: &str) {
         self.finish(&begun, Ending::Refused, Some((Kind::Fail, Value::Str(why.into()))));
     }
 
     /// Records that the effect of an operation is unknown, and leaves the operation open.
-    pub fn unknown(&self, begun: Begun) {
+    pub(crate) fn unknown(&self, begun: Begun) {
         self.finish(&begun, Ending::Unknown, None);
     }
 
@@ -171,27 +175,32 @@ impl Journal {
     }
 
     /// Completes the open operations according to the log of changes. Call it after all clients have ended.
-    pub fn resolve(&self, log: &Log) {
+    pub(crate) fn resolve(&self, log: &Log) {
         let mut inner = self.lock();
         for event in resolved(&inner.events, log) {
             inner.add(self.stamped(event));
         }
     }
 
-    /// Flushes the file and returns the history with the samples.
+    /// Flushes the file and takes the history.
     ///
     /// # Errors
     /// The first failed write to the file.
-    pub fn finish_all(&self) -> io::Result<(History, Vec<Sample>)> {
+    pub(crate) fn history(&self) -> Result<History, String> {
         let mut inner = self.lock();
         if let Some(trouble) = inner.trouble.take() {
-            return Err(trouble);
+            return Err(trouble.to_string());
         }
         if let Some(mut lines) = inner.lines.take() {
-            lines.flush()?;
+            lines.flush().map_err(|error| error.to_string())?;
         }
         let events = std::mem::take(&mut inner.events);
-        Ok((History::new(events), std::mem::take(&mut inner.samples)))
+        Ok(History::new(events))
+    }
+
+    /// The end, latency and outcome of each operation so far.
+    pub fn samples(&self) -> Vec<Sample> {
+        self.lock().samples.clone()
     }
 
     /// The numbers of answered, refused and unknown operations so far.
@@ -207,6 +216,14 @@ impl Journal {
 
 impl Inner {
     fn add(&mut self, event: Event) {
+        tracing::info!(
+            "client {} {:?} {} {} {}",
+            event.process,
+            event.kind,
+            event.f,
+            plain(&event.key),
+            plain(&event.value)
+        );
         if let Some(lines) = &mut self.lines
             && let Err(error) = write_event(lines, &event)
         {
@@ -274,7 +291,7 @@ fn resolved(events: &[Event], log: &Log) -> Vec<Event> {
 }
 
 /// Whether an answered operation created the revision of its answer.
-pub fn wrote(invoke: &Event, answer: &Event) -> bool {
+pub(crate) fn wrote(invoke: &Event, answer: &Event) -> bool {
     match &*invoke.f {
         "put" => true,
         "delete" => answer.value.get("deleted").and_then(Value::as_int) != Some(0),
@@ -284,10 +301,17 @@ pub fn wrote(invoke: &Event, answer: &Event) -> bool {
 }
 
 /// The revision and the change that an answered write must have left in the log.
-pub fn promised(invoke: &Event, answer: &Event) -> Option<(i64, (String, Option<String>))> {
+pub(crate) fn promised(invoke: &Event, answer: &Event) -> Option<(i64, (String, Option<String>))> {
     let revision = answer.value.get("revision").and_then(Value::as_int)?;
     wrote(invoke, answer).then_some(())?;
     Some((revision, effect(invoke)?))
+}
+
+/// The events whose key is the name of a workload, and the faults.
+pub(crate) fn part_of(history: &History, workload: &str) -> History {
+    let name = text(workload);
+    let own = history.events.iter().filter(|event| event.key == name || event.process == NEMESIS);
+    History::new(own.map(|event| Event { key: Value::Nil, ..event.clone() }).collect())
 }
 
 /// A map for the judges, with sorted keys.
@@ -298,12 +322,13 @@ pub fn map<const N: usize>(entries: [(&str, Value); N]) -> Value {
     map
 }
 
+/// A text for the judges.
 pub fn text(text: impl Into<Box<str>>) -> Value {
     Value::Str(text.into())
 }
 
 /// Writes one event as a line that `quorate check` reads.
-pub fn write_event(out: &mut impl Write, event: &Event) -> io::Result<()> {
+pub(crate) fn write_event(out: &mut impl Write, event: &Event) -> io::Result<()> {
     let kind = match event.kind {
         Kind::Invoke => "invoke",
         Kind::Ok => "ok",
@@ -346,7 +371,7 @@ mod tests {
     use super::*;
 
     fn journal(directory: &Path) -> Journal {
-        Journal::new(&directory.join("history.jsonl"), 1).unwrap()
+        Journal::new(Some(&directory.join("history.jsonl")), 1).unwrap()
     }
 
     fn log(changes: &[(i64, &str, Option<&str>)]) -> Log {
@@ -370,7 +395,7 @@ mod tests {
         journal.unknown(gone);
         // The deletion at revision 3 belongs to the third client.
         journal.resolve(&log(&[(2, "a", Some("x")), (3, "a", None)]));
-        let (history, samples) = journal.finish_all().unwrap();
+        let (history, samples) = (journal.history().unwrap(), journal.samples());
         let ends: Vec<_> = history.events.iter().rev().take(3).map(|event| event.kind).collect();
         assert_eq!(ends, [Kind::Fail, Kind::Fail, Kind::Ok]);
         assert_eq!(samples.len(), 4);

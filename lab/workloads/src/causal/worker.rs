@@ -14,10 +14,9 @@ use quorate_client::{Client, Data, WriteError};
 use tokio::time::{MissedTickBehavior, sleep};
 
 use super::{CAUSAL, STRONG};
+use crate::client::PAUSE;
 use crate::journal::{Journal, map, text};
 
-/// The pause after a failed call, because a refused connection fails at once.
-const PAUSE: Duration = Duration::from_millis(20);
 /// How long a member waits for a write that the session depends on.
 const WAIT: Duration = Duration::from_millis(100);
 /// The staleness that bounded reads allow.

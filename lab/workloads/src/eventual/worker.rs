@@ -6,17 +6,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::Member;
 use quorate_base::Dice;
 use quorate_check::history::Value;
-use quorate_local::directory::MemberEntry;
 use tokio::time::{MissedTickBehavior, sleep};
 
-use super::redis::{Redis, Reply};
 use super::{LONE, Space, url};
+use crate::client::PAUSE;
 use crate::journal::{Journal, text};
+use crate::redis_client::{Redis, Reply};
 
-/// The pause after a failed call, because a refused connection fails at once.
-const PAUSE: Duration = Duration::from_millis(20);
 /// The number of acknowledged operations after which all clients use new keys. Only those that need a majority count.
 const ROUND: u64 = 1_000;
 /// The number of keys of each type in one round.
@@ -26,7 +25,7 @@ const KEYS: u64 = 3;
 pub struct Worker {
     pub id: usize,
     pub space: Space,
-    pub member: MemberEntry,
+    pub member: Member,
     pub journal: Arc<Journal>,
     pub dice: Dice,
 }

@@ -5,28 +5,27 @@
 //! three replicas and needs majorities, so a read finds every acknowledged write.
 
 pub mod judge;
-pub mod redis;
 mod worker;
 
+use quorate_env::Instant;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use crate::Member;
 use quorate_base::Dice;
 use quorate_client::native::{
     KeyspaceKind, KeyspaceSettings, PlacementListRequest, PlacementSetRequest,
 };
-use quorate_local::directory::MemberEntry;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::Test;
 use crate::client::{connect, create_keyspace, retry};
-use crate::course::Course;
 use crate::journal::Journal;
+use crate::redis_client::Redis;
 use crate::verdict::Judged;
-use crate::{News, Options, Report, Subject};
 use judge::{Contents, Writes};
-use redis::Redis;
 use worker::Worker;
 
 /// The keyspace in which one replica is enough.
@@ -40,23 +39,17 @@ const AGREE_LIMIT: Duration = Duration::from_secs(90);
 /// The pause between two checks.
 const POLL: Duration = Duration::from_millis(100);
 
-/// The flag that names the keyspaces to the members.
-pub fn flag() -> String {
-    let databases = SPACES.iter().enumerate().map(|(number, (name, _))| format!("{number}={name}"));
-    format!("--redis-db={}", databases.collect::<Vec<_>>().join(","))
-}
-
 /// A keyspace of the test.
 #[derive(Clone, Debug)]
 pub struct Space {
     /// The name, with which its keys begin.
     pub name: &'static str,
     /// The members that keep it.
-    pub replicas: Vec<MemberEntry>,
+    pub replicas: Vec<Member>,
 }
 
 impl Space {
-    async fn create(members: &[MemberEntry], database: usize) -> Result<Space, String> {
+    async fn create(members: &[Member], database: usize) -> Result<Space, String> {
         let (name, quorum) = SPACES[database];
         let settings = KeyspaceSettings {
             // A member that is cut off takes writes only to the keys that it owns.
@@ -94,40 +87,37 @@ impl Space {
     }
 }
 
-fn url(member: &MemberEntry) -> &str {
+fn url(member: &Member) -> &str {
     member.redis.as_deref().expect("the members serve Redis clients")
 }
 
-/// Injects faults for the given time, then lets the judges check the results.
-pub async fn storm(
-    options: &Options,
-    subject: &Subject,
-    tell: &dyn Fn(News),
-) -> Result<Report, String> {
-    let members = subject.members();
+pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
+    let members = test.members.clone();
     let mut spaces = Vec::new();
     for database in 0..SPACES.len() {
-        spaces.push(Space::create(members, database).await?);
+        spaces.push(Space::create(&members, database).await?);
     }
     // Each replica has a client, so operations go on whichever member is broken.
-    let least = spaces.iter().map(|space| space.replicas.len()).sum::<usize>() as u16;
-    let options = &Options { clients: options.clients.max(least), ..options.clone() };
-    let mut course = Course::new(options, 0)?;
-    let workers = start(options, &spaces, &course.journal, &mut course.dice);
-    let weights = change_weights(members.to_vec(), course.dice.fork(u64::MAX));
-    let (served, history, samples) =
-        course.rage_at_replicas(options, subject, workers, weights, tell).await?;
-    let writes = Writes::of(&history, &[LONE])?;
+    test.clients = test.clients.max(spaces.iter().map(|space| space.replicas.len() as u16).sum());
+    let journal = test.journal(0)?;
+    let workers = start(test, &spaces, &journal);
+    let weights = change_weights(members.clone(), test.dice.fork(u64::MAX));
+    let injected =
+        test.inject(&journal, test.reads(spaces[1].name)?, workers.join_all(), weights).await?;
+    test.cluster.say("the replicas exchange what they missed");
+    let history = journal.history()?;
+    let writes = Writes::of(&history, &[LONE], injected.clock_error)?;
     let (found, agreed) = agreed(&spaces, async |space| space.read(&writes).await).await;
-    let mut judged = vec![served, agreed, writes.kept(&found)];
-    judged.push(judge::fresh(history, &spaces[1]));
-    let names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
-    judged.extend(writes.minority(&course.struck, &names, &spaces[0]));
-    course.report(options, subject, samples, judged)
+    let mut judged = injected.judged;
+    judged.extend([agreed, writes.kept(&found)]);
+    // A replica that has forgotten a write may be one of a read's majority.
+    judged.extend((!injected.has_forgotten).then(|| judge::fresh(history, &spaces[1])));
+    judged.extend(writes.minority(&injected.isolations, &spaces[0]));
+    Ok(judged)
 }
 
 /// Keeps changing the weights of members. With more members than replicas, keys then move during the faults.
-pub async fn change_weights(members: Vec<MemberEntry>, mut dice: Dice) {
+pub async fn change_weights(members: Vec<Member>, mut dice: Dice) {
     let urls: Vec<_> = members.into_iter().map(|member| member.client_url).collect();
     let Ok(client) = connect(&urls, RESHAPE) else { return };
     loop {
@@ -145,23 +135,20 @@ pub async fn change_weights(members: Vec<MemberEntry>, mut dice: Dice) {
 }
 
 /// Starts the clients: each uses one replica of one keyspace.
-fn start(
-    options: &Options,
-    spaces: &[Space],
-    journal: &Arc<Journal>,
-    dice: &mut Dice,
-) -> JoinSet<()> {
+fn start(test: &mut Test<'_>, spaces: &[Space], journal: &Arc<Journal>) -> JoinSet<()> {
     let of = |space: &Space| {
         let space = space.clone();
         space.replicas.clone().into_iter().map(move |member| (space.clone(), member))
     };
     let replicas = spaces.iter().flat_map(of).collect::<Vec<_>>();
-    let clients = usize::from(options.clients);
-    let pace = Duration::from_secs_f64(clients as f64 / f64::from(options.rate));
+    let (clients, pace) = (usize::from(test.clients), test.pace());
     let mut workers = JoinSet::new();
     for (id, (space, member)) in (0..clients).zip(replicas.into_iter().cycle()) {
-        let dice = dice.fork(id as u64);
-        workers.spawn(Worker { id, space, member, journal: journal.clone(), dice }.work(pace));
+        let dice = test.dice.fork(id as u64);
+        quorate_env::spawn_in(
+            &mut workers,
+            Worker { id, space, member, journal: journal.clone(), dice }.work(pace),
+        );
     }
     workers
 }

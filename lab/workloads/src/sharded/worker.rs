@@ -20,11 +20,10 @@ use quorate_client::etcd::etcdserverpb::{RangeRequest, TxnRequest};
 use quorate_client::{Client, Outcome, WriteError, op, prefix_end};
 use tokio::time::{MissedTickBehavior, sleep};
 
+use crate::client::PAUSE;
 use crate::client::retry;
 use crate::journal::{Journal, text};
 
-/// The pause after a failed call, because a refused connection fails at once.
-const PAUSE: Duration = Duration::from_millis(20);
 const ACCOUNTS: u64 = 12;
 const FIRST_BALANCE: i64 = 100;
 /// The number of lists, and of registers, that the clients write at one time.

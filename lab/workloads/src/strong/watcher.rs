@@ -6,7 +6,6 @@
 //! values, all keys without deletions, one range, one key. After the faults, each watcher requests progress until it
 //! has received everything.
 
-use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -16,19 +15,18 @@ use quorate_client::etcd::etcdserverpb::watch_create_request::FilterType;
 use quorate_client::etcd::etcdserverpb::{RangeRequest, WatchCreateRequest, WatchResponse};
 use quorate_client::etcd::mvccpb;
 use quorate_client::etcd::mvccpb::event::EventType;
-use quorate_client::{FROM_KEY, Watcher, prefix_end};
+use quorate_client::{Client, FROM_KEY, Watcher, prefix_end};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::client::{PATIENCE, connect, revision};
-use crate::journal::{Changes, Journal, Log, map, text, write_event};
+use super::worker::revision;
+use crate::client::{PATIENCE, connect, connect_to};
+use crate::journal::{Changes, Journal, Log, map, text};
 
 /// The time limit for watchers to receive everything after the faults.
 const CATCH_UP: Duration = Duration::from_secs(30);
 /// The pause between two progress requests of a watcher.
 const ASK_AGAIN: Duration = Duration::from_millis(250);
-/// The pause between two reads of one reader.
-const READ_PAUSE: Duration = Duration::from_millis(10);
 /// The time limit for reading the whole log from one member.
 const LOG_LIMIT: Duration = Duration::from_secs(120);
 
@@ -42,13 +40,8 @@ impl Told {
         self.0.lock().expect("no holder of this lock panics").push(event);
     }
 
-    /// The number of responses.
-    pub fn count(&self) -> usize {
-        self.0.lock().expect("no holder of this lock panics").len()
-    }
-
-    /// The log and all responses as one history, which is also written to a file.
-    pub fn history(&self, log: &Log, path: &Path) -> std::io::Result<History> {
+    /// The log and all responses as one history.
+    pub fn history(&self, log: &Log) -> History {
         let line = |(revision, changes): (&i64, &Changes)| {
             let events = changes.iter().map(|(key, value)| match value {
                 Some(value) => {
@@ -62,10 +55,7 @@ impl Told {
         };
         let mut events: Vec<Event> = log.iter().map(line).collect();
         events.append(&mut self.0.lock().expect("no holder of this lock panics"));
-        let mut out = std::io::BufWriter::new(std::fs::File::create(path)?);
-        events.iter().try_for_each(|event| write_event(&mut out, event))?;
-        std::io::Write::flush(&mut out)?;
-        Ok(History::new(events))
+        History::new(events)
     }
 }
 
@@ -106,14 +96,13 @@ fn text_of(bytes: &[u8]) -> String {
 /// limit for that is over. The error says that no watch could be started.
 pub async fn follow(
     id: usize,
-    endpoints: Vec<String>,
+    client: Client,
     prefix: String,
     start: i64,
     told: Arc<Told>,
     target: watch::Receiver<Option<i64>>,
 ) -> Result<(), String> {
     let process = i64::try_from(id + 1).expect("there are few watchers");
-    let client = connect(&endpoints, PATIENCE)?;
     let (mut next, mut deadline) = (start, None);
     loop {
         let (request, asked) = request(id, &prefix, next);
@@ -232,6 +221,7 @@ pub async fn read_alone(
     url: String,
     journal: Arc<Journal>,
     lives: Arc<Lives>,
+    pause: Duration,
 ) -> Result<u64, String> {
     let client = connect(&[url], PATIENCE)?;
     let (mut answers, mut newest, mut last_life) = (0, 0, None);
@@ -252,20 +242,19 @@ pub async fn read_alone(
             }
             (newest, last_life, answers) = (now, life, answers + 1);
         }
-        sleep(READ_PAUSE).await;
+        sleep(pause).await;
     }
     Ok(answers)
 }
 
 /// The first record of a service that was changed at revision `first` or later.
-pub async fn changed_record(endpoints: &[String], first: i64) -> Result<Option<String>, String> {
+pub async fn changed_record(client: &Client, first: i64) -> Result<Option<String>, String> {
     let request = WatchCreateRequest {
         key: "/quorate/".into(),
         range_end: "/quorate0".into(),
         start_revision: first,
         ..WatchCreateRequest::default()
     };
-    let client = connect(endpoints, PATIENCE)?;
     let mut watching = client.watch(request).await.map_err(|error| error.to_string())?;
     // Progress is reported only after all earlier events.
     let (_, ended) = watch::channel(Some(first));
@@ -281,9 +270,14 @@ pub async fn changed_record(endpoints: &[String], first: i64) -> Result<Option<S
 }
 
 /// All changes of all keys from revision `first` to `last`, read from one member.
-pub async fn read_log(endpoint: &str, first: i64, last: i64) -> Result<Log, String> {
+pub async fn read_log(
+    keyspace: &str,
+    endpoint: &str,
+    first: i64,
+    last: i64,
+) -> Result<Log, String> {
     let read = async {
-        let client = connect(&[endpoint.to_owned()], PATIENCE)?;
+        let client = connect_to(keyspace, &[endpoint.to_owned()], PATIENCE)?;
         let request = WatchCreateRequest {
             key: FROM_KEY,
             range_end: FROM_KEY,

@@ -6,104 +6,24 @@
 //! | watches | did every watcher receive every change once and in order (the nine guarantees)? |
 //! | kept | is every acknowledged write in the log at the returned revision, and does the log hold no other changes? |
 //! | agreed | do all members have the same log, the same state and the same hash? |
-//! | members | if membership changed: was every change completed, and is the final list of members right? |
-//! | served | did the cluster serve whenever a quorum was healthy, and did no member end or go back by itself? |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::Member;
 use quorate_check::history::{History, Kind, NEMESIS};
-use quorate_check::limits::Options;
-use quorate_check::model::find;
-use quorate_check::verdict::Verdict;
 use quorate_client::etcd::etcdserverpb::{HashKvRequest, RangeRequest};
 use quorate_client::{Client, FROM_KEY};
-use quorate_local::directory::MemberEntry;
 
-use crate::client::connect;
+use super::watcher::read_log;
+use crate::client::{connect_to, retry};
 use crate::journal::{Changes, Log, promised};
-use crate::watcher::read_log;
+use crate::verdict::Judged;
 
 /// The time limit for one page of a member's state.
 const PATIENCE: Duration = Duration::from_secs(60);
 /// The number of keys on a page.
 const PAGE: i64 = 5_000;
-/// The limits of time and memory for one judge.
-const JUDGE_TIME: Duration = Duration::from_secs(600);
-const JUDGE_BYTES: usize = 4 << 30;
-/// The maximum number of complaints that a judge reports.
-const MOST_SAID: usize = 10;
-
-/// The result of one judge.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Finding {
-    /// No complaint; the text says what was checked.
-    Fine(String),
-    /// A promise is broken; the lines are the evidence.
-    Broken(Vec<String>),
-    /// The check could not be completed.
-    Unknown(String),
-}
-
-/// A judge's name and result.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Judged {
-    pub name: &'static str,
-    pub finding: Finding,
-}
-
-impl Judged {
-    /// The result is [`Finding::Broken`] if there is a complaint.
-    pub fn of(name: &'static str, mut complaints: Vec<String>, fine: String) -> Judged {
-        let more = complaints.len().saturating_sub(MOST_SAID);
-        complaints.truncate(MOST_SAID);
-        if more > 0 {
-            complaints.push(format!("and {more} more"));
-        }
-        let finding = match complaints.is_empty() {
-            true => Finding::Fine(fine),
-            false => Finding::Broken(complaints),
-        };
-        Judged { name, finding }
-    }
-
-    pub fn unknown(name: &'static str, why: impl Into<String>) -> Judged {
-        Judged { name, finding: Finding::Unknown(why.into()) }
-    }
-}
-
-/// The exit code for all judges: 1 if a promise is broken, else 2 if a check could not be completed, else 0.
-pub fn code(judged: &[Judged]) -> u8 {
-    let is = |wanted: fn(&Finding) -> bool| judged.iter().any(|judged| wanted(&judged.finding));
-    match () {
-        () if is(|finding| matches!(finding, Finding::Broken(_))) => 1,
-        () if is(|finding| matches!(finding, Finding::Unknown(_))) => 2,
-        () => 0,
-    }
-}
-
-/// Runs one of the models of `quorate check`.
-pub fn judge(name: &'static str, model: &str, history: &History) -> Judged {
-    let options =
-        Options { time: Some(JUDGE_TIME), memory: Some(JUDGE_BYTES), ..Options::default() };
-    let model = find(model).expect("a model of the registry");
-    let report = match (model.check)(history, &options) {
-        Ok(report) => report,
-        Err(error) => return Judged::unknown(name, format!("no history to judge: {error}")),
-    };
-    match report.verdict {
-        Verdict::Yes => {
-            let figures = report.figures.iter().map(|(what, count)| format!("{count} {what}"));
-            Judged::of(name, vec![], figures.collect::<Vec<_>>().join(", "))
-        }
-        Verdict::Unknown(reason) => Judged::unknown(name, reason.to_string()),
-        Verdict::No(refusal) => {
-            let mut said = vec![format!("{}: {}", refusal.property, refusal.summary)];
-            said.extend(refusal.evidence);
-            Judged::of(name, said, String::new())
-        }
-    }
-}
 
 /// Checks that the log holds every acknowledged write at its revision, and no other changes.
 pub fn kept(history: &History, log: &Log, begin: i64, last: i64) -> Judged {
@@ -147,12 +67,17 @@ pub fn kept(history: &History, log: &Log, begin: i64, last: i64) -> Judged {
 }
 
 /// Compares the logs, states and hashes of all members. Also returns the first complete log.
-pub async fn logs(members: &[MemberEntry], begin: i64, last: i64) -> (Option<Log>, Judged) {
+pub async fn logs(
+    keyspace: &str,
+    members: &[Member],
+    begin: i64,
+    last: i64,
+) -> (Option<Log>, Judged) {
     let name = "agreed";
     let mut first: Option<Log> = None;
     let mut complaints = Vec::new();
     for member in members {
-        let log = match read_log(&member.client_url, begin + 1, last).await {
+        let log = match read_log(keyspace, &member.client_url, begin + 1, last).await {
             Ok(log) => log,
             Err(why) => return (first, Judged::unknown(name, why)),
         };
@@ -170,13 +95,13 @@ pub async fn logs(members: &[MemberEntry], begin: i64, last: i64) -> (Option<Log
     let log = first.unwrap_or_default();
     let state = replay(&log);
     for member in members {
-        match compare_state(&member.client_url, last, &state).await {
+        match compare_state(keyspace, &member.client_url, last, &state).await {
             Ok(None) => {}
             Ok(Some(complaint)) => complaints.push(format!("{}: {complaint}", member.name)),
             Err(why) => return (Some(log), Judged::unknown(name, why)),
         }
     }
-    match hashes(members, last).await {
+    match hashes(keyspace, members, last).await {
         Ok(hashes) if hashes.windows(2).all(|pair| pair[0] == pair[1]) => {}
         Ok(hashes) => complaints.push(format!("the members' hashes at {last} are {hashes:x?}")),
         Err(why) => return (Some(log), Judged::unknown(name, why)),
@@ -211,11 +136,12 @@ fn replay(log: &Log) -> BTreeMap<String, (String, i64)> {
 /// Compares the state of a member at a revision with the state that follows from the log, and describes the first
 /// difference. Keys from before the test are ignored.
 async fn compare_state(
+    keyspace: &str,
     endpoint: &str,
     last: i64,
     state: &BTreeMap<String, (String, i64)>,
 ) -> Result<Option<String>, String> {
-    let client = connect(&[endpoint.to_owned()], PATIENCE)?;
+    let client = connect_to(keyspace, &[endpoint.to_owned()], PATIENCE)?;
     let there = state_of(&client, last).await?;
     for (key, (value, revision)) in state {
         match there.get(key) {
@@ -239,7 +165,7 @@ async fn state_of(client: &Client, at: i64) -> Result<BTreeMap<String, (String, 
             revision: at,
             ..RangeRequest::default()
         };
-        let page = client.range(request).await.map_err(|error| error.to_string())?;
+        let page = retry("the state", async || client.range(request.clone()).await).await?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         for kv in &page.kvs {
             state.insert(text(&kv.key), (text(&kv.value), kv.mod_revision));
@@ -251,12 +177,15 @@ async fn state_of(client: &Client, at: i64) -> Result<BTreeMap<String, (String, 
     }
 }
 
-async fn hashes(members: &[MemberEntry], revision: i64) -> Result<Vec<u32>, String> {
+async fn hashes(keyspace: &str, members: &[Member], revision: i64) -> Result<Vec<u32>, String> {
     let mut hashes = Vec::new();
     for member in members {
-        let client = connect(std::slice::from_ref(&member.client_url), PATIENCE)?;
-        let hash = client.hash_kv(HashKvRequest { revision }).await;
-        hashes.push(hash.map_err(|error| error.to_string())?.hash);
+        let client = connect_to(keyspace, std::slice::from_ref(&member.client_url), PATIENCE)?;
+        hashes.push(
+            retry(&member.name, async || client.hash_kv(HashKvRequest { revision }).await)
+                .await?
+                .hash,
+        );
     }
     Ok(hashes)
 }
@@ -265,17 +194,17 @@ async fn hashes(members: &[MemberEntry], revision: i64) -> Result<Vec<u32>, Stri
 mod tests {
     use super::*;
     use crate::journal::{Journal, map, text};
+    use crate::verdict::*;
     use quorate_check::history::Value;
 
     /// Two acknowledged puts of a key.
     fn history() -> History {
-        let directory = tempfile::tempdir().unwrap();
-        let journal = Journal::new(&directory.path().join("history"), 1).unwrap();
+        let journal = Journal::new(None, 1).unwrap();
         for (revision, value) in [(2, "x"), (3, "y")] {
             let begun = journal.invoke(0, "put", text("a"), text(value));
             journal.answered(begun, map([("revision", Value::Int(revision))]));
         }
-        journal.finish_all().unwrap().0
+        journal.history().unwrap()
     }
 
     fn log(changes: &[(i64, &str)]) -> Log {

@@ -7,15 +7,14 @@
 //! | minority | did a replica that was cut off take writes, where one replica is enough? |
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use quorate_check::history::{Event, History, Operation, Outcome, Value};
 
-use super::redis::PATIENCE;
-use super::redis::Reply;
 use super::{LONE, Space};
-use crate::fault::Fault;
-use crate::nemesis::Struck;
+use crate::redis_client::PATIENCE;
+use crate::redis_client::Reply;
 use crate::verdict::{self, Judged};
 
 /// The greatest difference between the clocks of two members. Where one replica acknowledges a write, these clocks decide
@@ -52,11 +51,12 @@ struct Write {
 pub struct Writes(BTreeMap<String, (String, Vec<Write>)>);
 
 impl Writes {
-    /// Collects the writes in a history. In the keyspaces `lone`, one replica acknowledges a write.
+    /// Collects the writes in a history. In the keyspaces `lone`, one replica acknowledges a write. Faults have made
+    /// clocks wrong by at most `clock_error`.
     ///
     /// # Errors
     /// The history is wrong.
-    pub fn of(history: &History, lone: &[&str]) -> Result<Writes, String> {
+    pub fn of(history: &History, lone: &[&str], clock_error: Duration) -> Result<Writes, String> {
         let mut writes = Writes(BTreeMap::new());
         let operations = history.operations().map_err(|error| error.to_string())?;
         for operation in operations.iter().filter(|operation| operation.outcome != Outcome::Fail) {
@@ -75,7 +75,7 @@ impl Writes {
             };
             let write = Write {
                 value: name(invoke.value.get("value").unwrap_or(&invoke.value)),
-                clocks: if is_lone { CLOCKS } else { Duration::ZERO },
+                clocks: if is_lone { CLOCKS + clock_error } else { Duration::ZERO },
                 begun: time(operation.start),
                 acknowledged: ended(operation)
                     .map(|end| (time(end), name(&history.events[end].value))),
@@ -113,13 +113,16 @@ impl Writes {
         Judged::of("kept", complaints, fine)
     }
 
-    /// Checks that replicas which were cut off took writes. `None` if there was no such replica. `names` are those of the members.
-    pub fn minority(&self, struck: &[Struck], names: &[&str], space: &Space) -> Option<Judged> {
+    /// Checks that replicas which were cut off took writes. `None` if there was no such replica.
+    pub fn minority(
+        &self,
+        isolations: &[(String, Range<Duration>)],
+        space: &Space,
+    ) -> Option<Judged> {
         let (mut complaints, mut times, mut sum) = (Vec::new(), 0, 0);
-        for struck in struck.iter().filter(|struck| struck.fault == Fault::Isolate) {
-            let name = names[struck.victim.expect("one member is cut off")];
-            let (from, to) = (struck.begun + MARGIN, struck.ended.saturating_sub(MARGIN));
-            if !space.replicas.iter().any(|replica| replica.name == name) {
+        for (name, time) in isolations {
+            let (from, to) = (time.start + MARGIN, time.end.saturating_sub(MARGIN));
+            if !space.replicas.iter().any(|replica| replica.name == *name) {
                 continue;
             }
             let there = |write: &&Write| {
@@ -207,8 +210,7 @@ mod tests {
 
     /// Two acknowledged writes of a key, one without an answer, and one that was refused.
     fn writes(f: &'static str, key: &str) -> Writes {
-        let directory = tempfile::tempdir().unwrap();
-        let journal = Journal::new(&directory.path().join("history"), 0).unwrap();
+        let journal = Journal::new(None, 0).unwrap();
         for (process, value) in ["a", "b", "unknown", "refused"].into_iter().enumerate() {
             let begun = journal.invoke(process as i64, f, text(key), text(value));
             match value {
@@ -217,7 +219,7 @@ mod tests {
                 _ => journal.answered(begun, text("n1")),
             }
         }
-        Writes::of(&journal.finish_all().unwrap().0, &[LONE]).unwrap()
+        Writes::of(&journal.history().unwrap(), &[LONE], Duration::ZERO).unwrap()
     }
 
     /// What the judge says about a reply of one replica.
@@ -274,12 +276,11 @@ mod tests {
 
     #[test]
     fn a_write_of_a_history_with_claims_must_be_kept() {
-        let directory = tempfile::tempdir().unwrap();
-        let journal = Journal::new(&directory.path().join("history"), 0).unwrap();
+        let journal = Journal::new(None, 0).unwrap();
         let key = Value::List(vec![text("feed"), text("k")]);
         let begun = journal.invoke(0, "write", key, map([("value", text("a"))]));
         journal.answered(begun, map([("level", text("causal"))]));
-        let writes = Writes::of(&journal.finish_all().unwrap().0, &["feed"]).unwrap();
+        let writes = Writes::of(&journal.history().unwrap(), &["feed"], Duration::ZERO).unwrap();
         for (reply, is_kept) in [(string("a"), true), (Reply::Text(None), false)] {
             let found = [("n2".to_owned(), Contents::from([("feed/k".to_owned(), reply)]))];
             assert_eq!(matches!(writes.kept(&found).finding, Finding::Fine(_)), is_kept);
@@ -288,16 +289,15 @@ mod tests {
 
     #[test]
     fn a_read_must_contain_what_was_acknowledged_before_it() {
-        let directory = tempfile::tempdir().unwrap();
         for (number, is_fresh) in [(0, false), (1, true), (2, false)] {
-            let journal = Journal::new(&directory.path().join("history"), 0).unwrap();
+            let journal = Journal::new(None, 0).unwrap();
             let key = || text("majority/counter0.0");
             let begun = journal.invoke(0, "increment", key(), Value::Nil);
             journal.answered(begun, text("n1"));
             let begun = journal.invoke(1, "read", key(), Value::Nil);
             journal.answered(begun, Value::Int(number));
             let space = Space { name: "majority", replicas: vec![] };
-            let judged = fresh(journal.finish_all().unwrap().0, &space);
+            let judged = fresh(journal.history().unwrap(), &space);
             assert_eq!(matches!(judged.finding, Finding::Fine(_)), is_fresh, "{judged:?}");
         }
     }
@@ -305,24 +305,19 @@ mod tests {
     #[test]
     fn a_replica_that_is_cut_off_must_take_writes() {
         let seconds = Duration::from_secs;
-        let isolated = |victim| Struck {
-            fault: Fault::Isolate,
-            victim: Some(victim),
-            led: true,
-            begun: Duration::ZERO,
-            ended: seconds(9),
-        };
         let mut writes = writes("write", "one/k");
         let (_, writes_of_key) = writes.0.get_mut("one/k").unwrap();
         writes_of_key.iter_mut().for_each(|write| write.begun += seconds(1));
         writes_of_key.iter_mut().for_each(|write| {
             write.acknowledged.iter_mut().for_each(|(at, _)| *at += seconds(2));
         });
-        let replicas = quorate_local::directory::ClusterFile::new("".as_ref(), 3, 1).members;
-        let space = Space { name: "one", replicas };
-        let judge = |victim| {
-            let names = ["n1", "n2", "n3"];
-            writes.minority(&[isolated(victim)], &names, &space).expect("a verdict").finding
+        let space = Space {
+            name: "one",
+            replicas: ["n1", "n2"].map(|it| crate::Member::new(it, "")).into(),
+        };
+        let judge = |victim: usize| {
+            let isolation = (space.replicas[victim].name.clone(), Duration::ZERO..seconds(9));
+            writes.minority(&[isolation], &space).expect("a verdict").finding
         };
         assert!(matches!(judge(0), Finding::Fine(what) if what.starts_with("2 writes")));
         assert!(matches!(judge(1), Finding::Broken(said) if said[0].contains("n2 was cut off")));

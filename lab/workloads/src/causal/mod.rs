@@ -9,12 +9,12 @@ use std::time::Duration;
 use quorate_client::native::{Keys, KeyspaceKind, KeyspaceSettings};
 use tokio::task::JoinSet;
 
+use crate::Test;
 use crate::client::{OPEN_LIMIT, connect, create_keyspace, data_at};
-use crate::course::Course;
 use crate::eventual::judge::{Contents, Writes};
-use crate::eventual::redis::Reply;
 use crate::eventual::{Space, agreed, change_weights};
-use crate::{News, Options, Report, Subject, verdict};
+use crate::redis_client::Reply;
+use crate::verdict::Judged;
 use worker::Worker;
 
 /// The causal keyspaces. The first has a replica on each member, and the second has three replicas.
@@ -24,16 +24,11 @@ const STRONG: &str = "orders";
 /// The time limit for one call. A session tries another member afterwards.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Injects faults for the given time, then lets the judges check the results.
-pub async fn storm(
-    options: &Options,
-    subject: &Subject,
-    tell: &dyn Fn(News),
-) -> Result<Report, String> {
-    let members = subject.members();
+pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
+    let members = &test.members.clone();
     let mut spaces = Vec::new();
     for (name, kind, replicas) in [
-        (CAUSAL[0], KeyspaceKind::Causal, members.len() as u32),
+        (CAUSAL[0], KeyspaceKind::Causal, members.len().min(7) as u32),
         (CAUSAL[1], KeyspaceKind::Causal, 0),
         (STRONG, KeyspaceKind::Strong, 0),
     ] {
@@ -41,24 +36,24 @@ pub async fn storm(
         create_keyspace(members, name, kind, settings).await?;
         spaces.push(Space { name, replicas: members.to_vec() });
     }
-    let mut course = Course::new(options, 0)?;
-    let pace = Duration::from_secs_f64(f64::from(options.clients) / f64::from(options.rate));
+    let (journal, pace) = (test.journal(0)?, test.pace());
     let mut workers = JoinSet::new();
-    for id in 0..options.clients {
+    for id in 0..test.clients {
         let client = |url: &String| connect(std::slice::from_ref(url), PATIENCE);
         let clients = members.iter().map(|it| Ok((it.name.clone(), client(&it.client_url)?)));
         let clients = clients.collect::<Result<_, String>>()?;
-        let (journal, dice) = (course.journal.clone(), course.dice.fork(id.into()));
-        workers.spawn(Worker::new(id, clients, journal, dice).work(pace));
+        let (journal, dice) = (journal.clone(), test.dice.fork(id.into()));
+        quorate_env::spawn_in(&mut workers, Worker::new(id, clients, journal, dice).work(pace));
     }
-    let weights = change_weights(members.to_vec(), course.dice.fork(u64::MAX));
-    let (served, history, samples) =
-        course.rage_at_replicas(options, subject, workers, weights, tell).await?;
-    let writes = Writes::of(&history, &CAUSAL)?;
+    let weights = change_weights(members.to_vec(), test.dice.fork(u64::MAX));
+    let injected =
+        test.inject(&journal, test.reads(CAUSAL[1])?, workers.join_all(), weights).await?;
+    test.cluster.say("the replicas exchange what they missed");
+    let history = journal.history()?;
+    let writes = Writes::of(&history, &CAUSAL, injected.clock_error)?;
     let (found, agreed) = agreed(&spaces, async |space| contents(space, &writes).await).await;
-    tell(News::Progress("the checkers work".to_owned()));
-    let claimed = verdict::judge("claimed", quorate_check::claimed::NAME, &history);
-    course.report(options, subject, samples, vec![served, agreed, writes.kept(&found), claimed])
+    let claimed = test.check("claimed", quorate_check::claimed::NAME, &history);
+    Ok([injected.judged, vec![agreed, writes.kept(&found), claimed]].concat())
 }
 
 /// What each member has of a keyspace.

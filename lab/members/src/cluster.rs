@@ -1,0 +1,303 @@
+//! The members of a world. Each has a supervisor that starts it again, and the workload sees them as its cluster.
+
+use crate::availability::{self, Health};
+use crate::machine::{Computer, Process, Surroundings};
+use crate::nemesis::Nemesis;
+use crate::network::PEER_PORT;
+use quorate_client::etcd::etcdserverpb::alarm_request::AlarmAction;
+use quorate_client::etcd::etcdserverpb::{AlarmRequest, AlarmType};
+use quorate_env::fs::{File, Open};
+use quorate_host::backup::ClusterWriter;
+use quorate_host::offline::{NewMember, restore_member};
+use quorate_server::{Config, Extensions};
+use quorate_sim::oracles::Violation;
+use quorate_sim::swarm::Plan;
+use quorate_sim::trace::{Mixer, What};
+use quorate_workloads::client::{PATIENCE, connect, retry};
+use quorate_workloads::journal::Journal;
+use quorate_workloads::verdict::{Finding, Judged};
+use quorate_workloads::{Backup, Injected, Lives, Member, Pending, Probe, Test, Workload};
+use std::cell::{Cell, RefCell};
+use std::ops::RangeInclusive;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio::time::sleep;
+
+/// The pause before a supervisor starts its member again.
+const RESTART: Duration = Duration::from_millis(100);
+/// The computers of a cluster that is restored from a backup.
+const RESTORED: RangeInclusive<u64> = 11..=13;
+
+/// A computer with the member that it runs.
+pub struct Node {
+    pub computer: Arc<Computer>,
+    pub process: RefCell<Arc<Process>>,
+    /// Asks the process to stop in order.
+    pub stop: RefCell<Rc<Notify>>,
+    /// The number of faults that keep the member from starting.
+    pub holds: Cell<u32>,
+    /// True if a fault of the disk may stop the process.
+    pub may_fail: Cell<bool>,
+    pub health: Health,
+}
+
+pub struct Cluster {
+    pub world: Arc<Surroundings>,
+    pub plan: Plan,
+    pub nodes: Vec<Rc<Node>>,
+    lives: Arc<Lives>,
+}
+
+fn url(scheme: &str, node: u64, port: u16) -> String {
+    format!("{scheme}://10.0.0.{node}:{port}")
+}
+
+fn addresses(node: u64) -> Member {
+    let mut member = Member::new(&format!("n{node}"), &url("http", node, 2379));
+    (member.redis, member.consul) = (Some(url("redis", node, 6379)), Some(url("http", node, 8500)));
+    member
+}
+
+impl Node {
+    fn new(world: &Arc<Surroundings>, node: u64) -> Rc<Node> {
+        let computer = Computer::new(world, node);
+        let (process, stop, holds, may_fail, health) =
+            (computer.boot().into(), Default::default(), 0.into(), false.into(), Health::default());
+        Rc::new(Node { computer, process, stop, holds, may_fail, health })
+    }
+
+    /// Runs one process of the member after the other.
+    async fn supervise(self: Rc<Self>, options: (Config, Extensions), lives: Option<Arc<Lives>>) {
+        let turn = || lives.iter().for_each(|lives| lives.turn(self.computer.node as usize - 1));
+        loop {
+            let process = self.process.borrow().clone();
+            process.start_thread(Box::pin(self.clone().serve(process.clone(), options.clone())));
+            process.ended().await;
+            let _down = self.health.impair();
+            turn();
+            sleep(RESTART).await;
+            while self.holds.get() > 0 {
+                sleep(RESTART).await;
+            }
+            self.process.replace(self.computer.boot());
+            self.stop.take();
+            process.world().recorder.note(self.computer.node, What::Restart);
+            turn();
+        }
+    }
+
+    async fn serve(
+        self: Rc<Self>,
+        process: Arc<Process>,
+        (config, extensions): (Config, Extensions),
+    ) {
+        let (stop, name) = (self.stop.borrow().clone(), config.name.clone());
+        if let Err(error) = quorate_server::serve(config, &extensions, stop.notified()).await {
+            process.world().recorder.count("stops for a disk", 1);
+            if !self.may_fail.get() {
+                process
+                    .world()
+                    .recorder
+                    .fail(Violation::new("member-runs", format!("{name} has stopped: {error}")));
+            }
+        }
+        process.check_power();
+        process.kill(false);
+    }
+}
+
+impl Cluster {
+    pub fn new(world: Arc<Surroundings>, plan: Plan) -> Cluster {
+        let nodes = (1..=plan.nodes).map(|node| Node::new(&world, node)).collect();
+        Cluster { lives: Arc::new(Lives::new(plan.nodes as usize)), world, plan, nodes }
+    }
+
+    /// The options of a member, by the flags of `quorate serve`.
+    fn options(
+        &self,
+        node: u64,
+        all: RangeInclusive<u64>,
+        serves_consul: bool,
+    ) -> (Config, Extensions) {
+        let (member, peer_url) = (addresses(node), |node| url("http", node, PEER_PORT));
+        let initial: Vec<String> = all.map(|node| format!("n{node}={}", peer_url(node))).collect();
+        let mut flags = vec![
+            format!("--name={}", member.name),
+            "--data-dir=/data".to_owned(),
+            format!("--listen-client-urls={}", member.client_url),
+            format!("--advertise-client-urls={}", member.client_url),
+            format!("--listen-peer-urls={}", peer_url(node)),
+            format!("--initial-advertise-peer-urls={}", peer_url(node)),
+            format!("--initial-cluster={}", initial.join(",")),
+            format!("--listen-redis-urls={}", member.redis.unwrap_or_default()),
+            quorate_workloads::REDIS_DATABASES.to_owned(),
+            format!("--snapshot-catchup-entries={}", self.plan.catchup),
+            "--bcrypt-cost=4".to_owned(),
+        ];
+        flags.extend(
+            member
+                .consul
+                .filter(|_| serves_consul)
+                .map(|url| format!("--listen-consul-urls={url}")),
+        );
+        let (mut config, mut extensions) =
+            quorate_server::flags::parse(&flags).expect("the flags are valid");
+        config.client_threads = 1 + self.plan.burst as usize % 2;
+        // The flag does not allow so small files.
+        extensions.host.log_segment_bytes = 4 * self.plan.segment_bytes;
+        (config, extensions)
+    }
+
+    /// Starts the members, runs a workload, and returns the first complaint of its judges.
+    pub async fn test(&self, workload: Workload) -> Option<Violation> {
+        for node in &self.nodes {
+            let options =
+                self.options(node.computer.node, 1..=self.plan.nodes, workload == Workload::Consul);
+            quorate_env::spawn_local(node.clone().supervise(options, Some(self.lives.clone())));
+        }
+        let members: Vec<Member> = (1..=self.plan.nodes).map(addresses).collect();
+        let mut test = Test::new(self, members.clone(), self.lives.clone(), self.plan.seed);
+        test.clients = self.plan.clients.max(1) as u16;
+        test.rate = (self.plan.clients.max(1) * 1_000_000 / self.plan.think_us).max(1) as u32;
+        let judged = async {
+            ready(&members).await?;
+            test.run(workload).await
+        };
+        let judged = match judged.await {
+            Ok(judged) => judged,
+            Err(why) => return Some(Violation::new("liveness", why)),
+        };
+        judged.into_iter().find_map(|Judged { name, finding }| match finding {
+            Finding::Fine(what) => {
+                self.world.recorder.add(0, What::Note, 0, || format!("{name}: {what}"));
+                None
+            }
+            Finding::Broken(why) => Some(Violation::new(name, why.join("; "))),
+            Finding::Unknown(why) if name == "agreed" => Some(Violation::new("liveness", why)),
+            Finding::Unknown(why) => {
+                self.world.recorder.add(0, What::Note, 0, || format!("{name} is undecided: {why}"));
+                self.world.recorder.count("undecided judges", 1);
+                None
+            }
+        })
+    }
+
+    /// Ends the alarms of disks that were full, as an operator would.
+    async fn disarm(&self, members: &[Member], is_protected: bool) -> Result<(), String> {
+        let urls: Vec<String> = members.iter().map(|member| member.client_url.clone()).collect();
+        let client =
+            if is_protected { quorate_workloads::root(&urls)? } else { connect(&urls, PATIENCE)? };
+        let call = async |request: AlarmRequest| {
+            retry("the alarms", async || client.alarm(request).await).await
+        };
+        for alarm in call(AlarmRequest::default()).await?.alarms {
+            if alarm.alarm() != AlarmType::Nospace {
+                return Err(format!("an alarm is on: {alarm:?}"));
+            }
+            self.world.recorder.count("alarms for space", 1);
+            call(AlarmRequest {
+                action: AlarmAction::Deactivate.into(),
+                member_id: alarm.member_id,
+                alarm: alarm.alarm,
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn disturb(&self, journal: &Journal, probe: Probe) -> Result<Injected, String> {
+        let mut injected = tokio::select! {
+            biased;
+            injected = Nemesis::run(self, journal) => injected,
+            never = availability::watch(self, &probe) => never,
+        };
+        journal.stop();
+        injected.present = (1..=self.plan.nodes).map(addresses).collect();
+        for index in 0..self.nodes.len() {
+            retry(&format!("n{} does not answer after the faults", index + 1), async || {
+                probe(index).await
+            })
+            .await?;
+        }
+        let status = retry("the status of access control", async || {
+            let client = connect(&[injected.present[0].client_url.clone()], PATIENCE)?;
+            match client.auth_status(Default::default()).await {
+                Ok(status) => Ok(status.enabled),
+                Err(error) if error.is("etcdserver: user name is empty") => Ok(true),
+                Err(error) => Err(error.to_string()),
+            }
+        });
+        self.disarm(&injected.present, status.await?).await?;
+        let samples = journal.samples().into_iter().map(|it| (it.at, it.took, it.ending as u8));
+        self.world.recorder.add(0, What::Note, Mixer::of(&samples.collect::<Vec<_>>()), || {
+            "all members answer".to_owned()
+        });
+        for (what, count) in
+            ["answered", "refused", "unknown outcomes"].into_iter().zip(journal.counts())
+        {
+            self.world.recorder.count(what, count);
+        }
+        Ok(injected)
+    }
+
+    /// Writes the backup to a file of a new computer, and restores its member from the file.
+    fn restore_member(&self, node: u64, backup: &Backup) -> Result<(), Box<dyn std::error::Error>> {
+        let (node, options) = (Node::new(&self.world, node), self.options(node, RESTORED, false));
+        let Config { data_dir, name, initial_cluster_token: cluster_token, .. } = options.0.clone();
+        let (members, thread) = (options.0.members(), node.process.borrow().thread());
+        quorate_env::enter(thread, || {
+            let mut file = ClusterWriter::new(File::with("/backup", Open::New)?)?;
+            for (keyspace, bytes) in backup {
+                file.write(bytes)?;
+                file.end_keyspace(keyspace);
+            }
+            file.finish()?;
+            let new = NewMember {
+                data_dir,
+                name,
+                members,
+                cluster_token,
+                skip_hash_check: false,
+                bump_revision: 0,
+                disable_auth: false,
+            };
+            restore_member("/backup".as_ref(), &new, |_, _, _| true)
+                .map_err(Box::<dyn std::error::Error>::from)
+        })?;
+        quorate_env::spawn_local(node.supervise(options, None));
+        Ok(())
+    }
+}
+
+/// Waits until each member answers a linearizable read.
+async fn ready(members: &[Member]) -> Result<(), String> {
+    for member in members {
+        let data = connect(std::slice::from_ref(&member.client_url), PATIENCE)?.data();
+        retry(&format!("{} does not start", member.name), async || data.get("ready").await).await?;
+    }
+    Ok(())
+}
+
+impl quorate_workloads::Cluster for Cluster {
+    fn inject<'a>(&'a self, journal: &'a Arc<Journal>, probe: Probe) -> Pending<'a, Injected> {
+        Box::pin(self.disturb(journal, probe))
+    }
+
+    fn restore(&self, backup: Backup) -> Pending<'_, Vec<Member>> {
+        Box::pin(async move {
+            // The first cluster has done its part.
+            for node in &self.nodes {
+                node.holds.set(1);
+                node.process.borrow().kill(false);
+            }
+            RESTORED
+                .clone()
+                .try_for_each(|node| self.restore_member(node, &backup))
+                .map_err(|error| format!("the restore fails: {error}"))?;
+            let members: Vec<Member> = RESTORED.map(addresses).collect();
+            ready(&members).await.map(|()| members)
+        })
+    }
+}
