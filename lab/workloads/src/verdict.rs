@@ -10,7 +10,7 @@ use std::time::Duration;
 const JUDGE_TIME: Duration = Duration::from_secs(600);
 const JUDGE_BYTES: usize = 4 << 30;
 /// The maximum number of complaints that a judge reports.
-const MOST_SAID: usize = 10;
+pub(crate) const MOST_SAID: usize = 10;
 
 /// The result of one judge.
 #[derive(Clone, PartialEq, Eq, Debug)]

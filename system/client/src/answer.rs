@@ -19,22 +19,22 @@ use tonic::body::Body;
 const REQUEST_BYTES: HeaderName = HeaderName::from_static("quorate-client-request-bytes");
 
 /// The body of a response.
-pub(crate) struct Answer {
+pub(crate) struct ResponseBody {
     body: Body,
     request_bytes: usize,
     /// The status has come, or none is expected because the response is an HTTP error page.
     has_status: bool,
 }
 
-impl Answer {
+impl ResponseBody {
     /// Wraps the response to a request whose message has `request_bytes`.
     pub(crate) fn wrap(
         mut response: http::Response<Body>,
         request_bytes: usize,
-    ) -> http::Response<Answer> {
+    ) -> http::Response<ResponseBody> {
         let has_status = mark(response.headers_mut(), request_bytes);
         let has_status = has_status || response.status() != StatusCode::OK;
-        response.map(|body| Answer { body, request_bytes, has_status })
+        response.map(|body| ResponseBody { body, request_bytes, has_status })
     }
 }
 
@@ -47,7 +47,7 @@ fn mark(headers: &mut HeaderMap, request_bytes: usize) -> bool {
     true
 }
 
-impl http_body::Body for Answer {
+impl http_body::Body for ResponseBody {
     type Data = Bytes;
     type Error = Status;
 

@@ -5,7 +5,7 @@
 //! * A request of one message is sent as one frame ([`Whole`]). tonic does not mark that frame as the last one and
 //!   sends an empty frame with the mark afterwards. The empty frame costs a write here, and a read and a wake-up at the
 //!   server: with many connections that send one request at a time, a third of all system calls.
-//! * A response says whether its status came over the network ([`Answer`]).
+//! * A response says whether its status came over the network ([`ResponseBody`]).
 
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker, ready};
@@ -16,7 +16,7 @@ use tonic::Status;
 use tonic::body::Body;
 use tonic::transport::Channel as Sockets;
 
-use crate::answer::Answer;
+use crate::answer::ResponseBody;
 use crate::transport::{InProcess, Responding};
 
 /// The channel to one endpoint.
@@ -37,7 +37,7 @@ pub(crate) enum Carrier {
 type Sending = <Sockets as tower::Service<http::Request<Body>>>::Future;
 
 impl tower::Service<http::Request<Body>> for Channel {
-    type Response = http::Response<Answer>;
+    type Response = http::Response<ResponseBody>;
     type Error = tower::BoxError;
     type Future = Calling;
 
@@ -76,7 +76,7 @@ pub(crate) enum Calling {
 }
 
 impl Future for Calling {
-    type Output = Result<http::Response<Answer>, tower::BoxError>;
+    type Output = Result<http::Response<ResponseBody>, tower::BoxError>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         match self.get_mut() {
@@ -84,11 +84,11 @@ impl Future for Calling {
                 Poll::Ready(Err(why.take().expect("a future that has ended is not polled").into()))
             }
             Calling::InProcess { sending, request_bytes } => {
-                sending.as_mut().poll(context).map_ok(|it| Answer::wrap(it, *request_bytes))
+                sending.as_mut().poll(context).map_ok(|it| ResponseBody::wrap(it, *request_bytes))
             }
             Calling::Sent { sending, request_bytes } => {
                 let response = ready!(Pin::new(sending).poll(context))?;
-                Poll::Ready(Ok(Answer::wrap(response, *request_bytes)))
+                Poll::Ready(Ok(ResponseBody::wrap(response, *request_bytes)))
             }
         }
     }

@@ -75,13 +75,13 @@ pub const MAX_ATTEMPTS: usize = 100;
 /// A handle to a cluster; clones share its connections.
 #[derive(Debug, Clone)]
 pub struct Client {
-    shared: Arc<Shared>,
+    shared: Arc<Connections>,
     /// The keyspace of all calls; `None` for the default one.
     keyspace: Option<MetadataValue<Ascii>>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct Connections {
     options: Options,
     picker: picker::Picker,
     token: Mutex<Option<MetadataValue<Ascii>>>,
@@ -111,7 +111,8 @@ impl Client {
     fn over(options: Options, transport: Option<Arc<dyn Transport>>) -> Result<Self, Error> {
         let picker = picker::Picker::new(&options, transport.as_ref())?;
         let (token, idle_series, choosers) = Default::default();
-        let shared = Arc::new(Shared { options, picker, token, idle_series, choosers, transport });
+        let shared =
+            Arc::new(Connections { options, picker, token, idle_series, choosers, transport });
         Ok(Self { shared, keyspace: None })
     }
 

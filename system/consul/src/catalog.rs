@@ -4,6 +4,7 @@ use crate::error::{Error, Result, quoted};
 use crate::fields::Fields;
 use crate::filter::Filter;
 use crate::query::Query;
+pub use crate::registration::OWN_SERVICE;
 use crate::route::Read;
 use crate::{registration, render};
 use quorate_discovery::{
@@ -12,9 +13,6 @@ use quorate_discovery::{
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// The service of which every member with Consul's API is an instance.
-pub const OWN_SERVICE: &str = "consul";
 
 /// The member that answers.
 #[derive(Clone, Copy)]

@@ -24,10 +24,10 @@ mod query;
 pub mod registration;
 pub mod render;
 pub mod route;
-pub mod session;
 mod shapes;
 pub mod txn;
 
 pub use error::{Error, Result, quoted};
 pub use filter::Filter;
+pub use kv::session;
 pub use query::Query;

@@ -232,7 +232,7 @@ fn listed_checks(fields: Fields<'_>) -> Result<Vec<Fields<'_>>> {
 pub fn agent_service(fields: Fields<'_>, node: &str) -> Result<(Instance, Vec<Check>)> {
     fields.check(&shapes::AGENT_SERVICE)?;
     let (instance, listed) = (instance(fields, node, "Name")?, listed_checks(fields)?);
-    if instance.id == crate::catalog::OWN_SERVICE {
+    if instance.id == OWN_SERVICE {
         return Err(Error::invalid(
             "the service id \"consul\" is the member's own: choose another ID",
         ));
@@ -284,3 +284,6 @@ pub fn deregister(draft: &mut Draft<'_>, fields: Fields<'_>) -> Result<()> {
     };
     Ok(())
 }
+
+/// The service of which every member with Consul's API is an instance.
+pub const OWN_SERVICE: &str = "consul";

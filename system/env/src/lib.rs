@@ -25,6 +25,7 @@ pub mod fs;
 pub mod net;
 
 mod background;
+mod file_system;
 mod machine;
 mod task;
 mod thread;

@@ -1,12 +1,14 @@
 //! The interface that a simulator implements.
 
-use crate::fs::Files;
-use crate::net::{Connecting, Port};
+use crate::file_system::Files;
 use std::cell::RefCell;
+use std::fmt::Debug;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 /// A task for a simulator.
 pub type Job = Pin<Box<dyn Future<Output = ()>>>;
@@ -67,4 +69,22 @@ pub fn is_simulated() -> bool {
 
 pub(crate) fn current() -> Option<Arc<dyn Machine>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
+}
+
+/// One end of a simulated connection.
+pub trait Connection: AsyncRead + AsyncWrite + Send + Sync + Unpin {
+    /// The addresses of this end and of the other one.
+    fn addresses(&self) -> (SocketAddr, SocketAddr);
+
+    /// See [`Stream::give_up_after`](crate::net::Stream::give_up_after).
+    fn give_up_after(&self, silence: Duration);
+}
+
+/// A simulated connection that is not open yet.
+pub type Connecting = Pin<Box<dyn Future<Output = io::Result<Box<dyn Connection>>> + Send>>;
+
+/// A simulated socket that listens until it is dropped.
+pub trait Port: Debug + Send + Sync {
+    /// The next connection.
+    fn accept(&self) -> Connecting;
 }

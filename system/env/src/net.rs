@@ -1,5 +1,7 @@
 //! Connections: TCP, unix sockets, or those of a simulated network.
 
+pub use crate::machine::{Connecting, Connection, Port};
+
 use crate::{fs, machine};
 use rustix::net::sockopt;
 use std::fmt::Debug;
@@ -13,24 +15,6 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
-
-/// One end of a simulated connection.
-pub trait Connection: AsyncRead + AsyncWrite + Send + Sync + Unpin {
-    /// The addresses of this end and of the other one.
-    fn addresses(&self) -> (SocketAddr, SocketAddr);
-
-    /// See [`Stream::give_up_after`].
-    fn give_up_after(&self, silence: Duration);
-}
-
-/// A simulated connection that is not open yet.
-pub type Connecting = Pin<Box<dyn Future<Output = io::Result<Box<dyn Connection>>> + Send>>;
-
-/// A simulated socket that listens until it is dropped.
-pub trait Port: Debug + Send + Sync {
-    /// The next connection.
-    fn accept(&self) -> Connecting;
-}
 
 /// An open connection. It sends small writes at once.
 pub struct Stream(Open);

@@ -6,9 +6,9 @@
 //! engine beside the current one.
 
 use crate::View;
-use crate::apply::Replacement;
 use crate::fatal::Fatal;
 use crate::group::Group;
+use crate::group::apply::Replacement;
 use crate::log_disk::LogDisk;
 use bytes::Bytes;
 use quorate_base::NodeId;

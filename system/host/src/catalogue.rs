@@ -4,7 +4,7 @@
 
 use crate::group::{Group, OpenState};
 use crate::{Member, bulk};
-use quorate_env::{Instant, Mailbox, Next, Thread, Worker};
+use quorate_env::{Instant, Next, Thread, Worker};
 use quorate_node::catalogue::{Follower, LedGroup, RunningGroup, Step};
 use quorate_node::{GroupId, Request};
 use quorate_raft::Restored;
@@ -16,51 +16,6 @@ use std::time::Duration;
 
 /// How often the thread looks at groups that were founded or moved and have not reached their members.
 const INTERVAL: Duration = Duration::from_millis(20);
-
-#[derive(Default)]
-struct State {
-    changed: bool,
-    /// Groups whose consensus has ended, each with its last term.
-    ended: Vec<(GroupId, u64)>,
-    /// Groups that were removed from the log.
-    removed: Vec<GroupId>,
-    /// Groups whose states are closed.
-    closed: Vec<GroupId>,
-    stop: bool,
-}
-
-/// What the catalogue thread waits for.
-#[derive(Default)]
-pub struct CatalogueSignal {
-    state: Arc<Mailbox<State>>,
-}
-
-impl CatalogueSignal {
-    /// The catalogue has changed.
-    pub fn changed(&self) {
-        self.state.post(|state| state.changed = true);
-    }
-
-    /// The consensus of a group has ended, in this term.
-    pub fn ended(&self, group: GroupId, term: u64) {
-        self.state.post(|state| state.ended.push((group, term)));
-    }
-
-    /// The log has removed everything of a group, durably.
-    pub fn removed(&self, group: GroupId) {
-        self.state.post(|state| state.removed.push(group));
-    }
-
-    /// The apply thread has closed the state of a group.
-    pub fn closed(&self, group: GroupId) {
-        self.state.post(|state| state.closed.push(group));
-    }
-
-    /// Asks the thread to end.
-    pub fn stop(&self) {
-        self.state.post(|state| state.stop = true);
-    }
-}
 
 /// The state of the catalogue thread.
 struct CatalogueThread {

@@ -8,7 +8,7 @@
 
 use crate::Host;
 use crate::options::MemberInfo;
-use crate::peer_set::address_of;
+use crate::peers::set::address_of;
 use crate::peers::{self, Peer};
 use quorate_base::NodeId;
 use quorate_node::GroupId;
@@ -133,7 +133,7 @@ impl Host {
             }
             let (peer, identity) = (self.peer(member), self.member.identity.clone());
             quorate_env::spawn_in(&mut asked, async move {
-                (peer.id, peers::ask(&peer, &identity, group, question).await)
+                (peer.id, crate::compare_peers::ask(&peer, &identity, group, question).await)
             });
         }
         let mine = self.member.responder.answer_question(group, question).await;

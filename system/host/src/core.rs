@@ -7,14 +7,14 @@
 
 use crate::Failure;
 use crate::bulk::{BulkQueue, Job};
-use crate::catalogue::CatalogueSignal;
+use crate::catalogue_signal::CatalogueSignal;
 use crate::clock::Clock;
 use crate::fatal::Fatal;
 use crate::group::{Group, Groups};
 use crate::heartbeats::HeartbeatTimes;
 use crate::inbox::{Gathered, Inbox, ReadWaiter};
 use crate::log_writer::LogQueue;
-use crate::peer_set::PeerSet;
+use crate::peers::set::PeerSet;
 use crate::peers::{Identity, KnownPeers, Link, Peer, removed};
 use crate::read_barrier;
 use crate::stats::Stats;
@@ -58,7 +58,7 @@ pub struct Core {
 }
 
 /// The queues and boards that the core shares with other threads.
-pub struct Shared {
+pub struct CoreLinks {
     /// Monotonic time.
     pub clock: Clock,
     /// Inputs for the core.
@@ -119,8 +119,8 @@ impl Drop for PeerLinks {
 
 impl Core {
     /// A core around a node that has just been restored.
-    pub fn new(node: Node, shared: Shared, peer_set: Rc<PeerSet>, context: LinkContext) -> Core {
-        let Shared {
+    pub fn new(node: Node, shared: CoreLinks, peer_set: Rc<PeerSet>, context: LinkContext) -> Core {
+        let CoreLinks {
             clock,
             inbox,
             log,

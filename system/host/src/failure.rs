@@ -96,7 +96,7 @@ pub enum Failure {
 }
 
 fn full(limit: u64, unit: &str) -> String {
-    if unit == crate::full_disks::DISK {
+    if unit == DISK {
         return format!(
             "database space exceeded: the disk of member {limit:x} is nearly full (NOSPACE): free some space there, delete keys, or drain that member"
         );
@@ -105,3 +105,6 @@ fn full(limit: u64, unit: &str) -> String {
         "the keyspace has reached its limit of {limit} {unit}: delete keys, or raise the limit (quorate keyspace alter --max-{unit})"
     )
 }
+
+/// The `unit` of a [`Failure::Full`] that a disk has caused. Its `limit` is the id of the member.
+pub(crate) const DISK: &str = "disk";

@@ -5,6 +5,7 @@
 //!
 //! It also drops the copies of keyspaces that it receives. Their senders repeat them, so a copy goes on when there is space.
 
+use crate::failure::DISK;
 use crate::{Failure, Host};
 use quorate_base::NodeId;
 use quorate_env::Instant;
@@ -15,9 +16,6 @@ use std::time::Duration;
 
 /// How long a report counts. A member that has space again, or has stopped, sends no further ones.
 const VALID: Duration = Duration::from_secs(2);
-
-/// The `unit` of a [`Failure::Full`] that a disk has caused. Its `limit` is the id of the member.
-pub(crate) const DISK: &str = "disk";
 
 /// The recent reports.
 #[derive(Default)]

@@ -293,6 +293,11 @@ impl Host {
         !(is_chosen && applied.is_some_and(|applied| applied.contains(me)))
     }
 
+    /// True if this member's replica may answer for the keyspace: it has the data, gets all writes, and is not in quarantine.
+    pub fn can_serve(&self) -> bool {
+        !self.joins_or_leaves() && !self.is_quarantined()
+    }
+
     /// True while this member does not vote, or does not know yet whether it does.
     pub fn is_learner(&self) -> bool {
         let id = self.member.id;

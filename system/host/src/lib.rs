@@ -7,11 +7,11 @@
 //! |---|---|---|
 //! | core ([`core`]) | runs consensus; serves the sockets to the peers | the inbox, the next deadline, a socket |
 //! | log ([`log_writer`]) | writes and syncs the log | writes |
-//! | apply ([`apply`]) | applies the commands of group 0; sends responses and events | committed entries |
+//! | apply ([`group::apply`]) | applies the commands of group 0; sends responses and events | committed entries |
 //! | apply-others | does the same for all other groups | committed entries |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
 //! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
-//! | replicas ([`replicas`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
+//! | replicas ([`replica_thread`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
 //!
 //! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
 //! the [`inbox`]. The core appends the command to the log, or forwards it to the leader. The log thread syncs
@@ -28,13 +28,15 @@
 #![forbid(unsafe_code)]
 #![cfg_attr(test, allow(clippy::disallowed_methods, clippy::disallowed_types))]
 
-mod apply;
+mod accept;
 mod audit;
 pub mod backup;
 mod bulk;
 mod catalogue;
+mod catalogue_signal;
 mod clock;
 mod compare;
+mod compare_peers;
 mod core;
 mod cut;
 mod deleted_names;
@@ -47,10 +49,10 @@ mod failure;
 mod fatal;
 mod full_disks;
 mod gossip;
+mod gossip_task;
 mod group;
 pub mod half_open;
 mod heartbeats;
-mod history_cache;
 mod history_id;
 mod identify;
 mod inbox;
@@ -63,14 +65,15 @@ mod log_writer;
 pub mod offline;
 mod open;
 mod options;
-mod peer_set;
 mod peers;
 mod pending;
 mod quarantine;
 mod read_barrier;
+mod replica_thread;
 mod replicas;
 pub mod rescue;
 mod session;
+mod shared;
 pub mod slow;
 mod start;
 pub mod stats;
@@ -86,8 +89,8 @@ pub use event_buffer::{EncodedEvent, EventBuffer};
 pub use failure::Failure;
 pub use group::MAX_PENDING;
 pub use options::APPEND_BYTES;
+pub use options::PeerTls;
 pub use options::{HostExtensions, HostOptions, MemberInfo, cluster_id, member_id};
-pub use peers::PeerTls;
 pub use peers::calls::{CallError, IncomingCall, MAX_CALL_BYTES};
 pub use quorate_node::{Ask, GroupId};
 pub use quorate_swim::{Health, Suspicion};
@@ -140,12 +143,12 @@ struct Member {
     known: Arc<peers::KnownPeers>,
     /// `(name, host:port)`: the address to dial for this peer instead of its own.
     routes: Vec<(String, String)>,
-    responder: peers::Responder,
+    responder: compare_peers::Responder,
     inbox: Arc<Inbox>,
     /// Group 0, whose state has the table of members.
     catalogue: Arc<Group>,
     groups: Arc<Groups>,
-    services: Arc<apply::Services>,
+    services: Arc<shared::Services>,
     /// The configuration of a group.
     config: Config,
     dice: Mutex<Dice>,
@@ -161,7 +164,7 @@ struct Member {
 struct Stopping {
     log: Arc<log_writer::LogQueue>,
     /// The queue of the thread that serves group 0, and that of all others.
-    apply: [Arc<apply::ApplyQueue>; 2],
+    apply: [Arc<group::apply::ApplyQueue>; 2],
     bulk: Arc<bulk::BulkQueue>,
     threads: Mutex<Vec<(&'static str, Thread)>>,
 }
@@ -275,7 +278,7 @@ impl Host {
     /// All members, with the client URLs that each has published.
     pub fn members(&self) -> Vec<MemberInfo> {
         let table = self.catalogue().members().clone();
-        peer_set::members(&self.member.members, &table, &self.member.known.all())
+        peers::set::members(&self.member.members, &table, &self.member.known.all())
     }
 
     /// A random member id, very likely unused: never 0.

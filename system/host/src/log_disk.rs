@@ -146,8 +146,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let control_file = directory.path().join("told");
         let disk = quorate_storage::RealDisk::open(directory.path()).unwrap();
-        let disk =
-            LogDisk { disk: disk, syncs: true, control_file: Some(control_file.as_path().into()) };
+        let disk = LogDisk { disk, syncs: true, control_file: Some(control_file.as_path().into()) };
         let file = disk.create("file").unwrap();
         disk.sync(&file).unwrap();
         std::fs::write(&control_file, "30").unwrap();

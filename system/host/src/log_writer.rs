@@ -3,10 +3,10 @@
 //! At most one sync runs at a time, and the next batch is whatever arrived meanwhile. The thread never waits
 //! to make a batch larger: the busier the member, the more writes share a sync.
 
-use crate::apply::Services;
 use crate::inbox::Inbox;
 use crate::log_disk::Log;
 use crate::log_end::LogEnd;
+use crate::shared::Services;
 use quorate_base::{Input, Ticket};
 use quorate_env::Instant;
 use quorate_env::{Mailbox, Next, Thread, Worker};

@@ -4,7 +4,9 @@ use quorate_base::NodeId;
 use quorate_node::{Config, GroupId};
 use quorate_raft as raft;
 use quorate_storage::LogOptions;
+use quorate_tls::{ClientTls, ServerTls};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Most bytes of log entries in one append to a follower, unless it has a single entry.
@@ -53,7 +55,7 @@ pub struct HostOptions {
     /// `(name, host:port)`: dial this address instead of the member's own.
     pub peer_routes: Vec<(String, String)>,
     /// TLS between members; `None` for unencrypted connections.
-    pub peer_tls: Option<crate::PeerTls>,
+    pub peer_tls: Option<PeerTls>,
     /// Bound sockets for connections from peers.
     #[expect(clippy::disallowed_types, reason = "callers bind them")]
     pub peer_listeners: Vec<std::net::TcpListener>,
@@ -170,4 +172,15 @@ pub(crate) fn node_config(options: &HostOptions, id: NodeId) -> Config {
 pub(crate) fn group_config(config: &Config, group: GroupId) -> Config {
     let promotes_learners = config.promotes_learners && group == GroupId(0);
     Config { promotes_learners, ..config.clone() }
+}
+
+/// TLS between members.
+#[derive(Clone, Debug)]
+pub struct PeerTls {
+    /// For connections from peers.
+    pub server: Arc<ServerTls>,
+    /// For connections to peers.
+    pub client: ClientTls,
+    /// Accept a peer only if its certificate names the host of one of its peer URLs.
+    pub check_names: bool,
 }

@@ -11,8 +11,8 @@
 //! The directory is locked and copied, and the log is applied to the copy. If the lost machines return after all, the
 //! member can still take part in its old cluster.
 
-use crate::apply::decode;
 use crate::group::OpenState;
+use crate::group::applier::decode;
 use crate::{View, backup};
 use bytes::Bytes;
 use quorate_env::fs::{self, File, Open};

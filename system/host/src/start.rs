@@ -1,11 +1,13 @@
 //! Starts a member: builds what its threads share, and starts them.
 
-use crate::apply::{ApplyQueue, Services};
+use crate::accept::{self, Acceptor};
 use crate::catalogue;
 use crate::clock::{CautiousClock, Clock};
-use crate::core::{Core, LinkContext, Shared};
+use crate::compare_peers::Responder;
+use crate::core::{Core, CoreLinks, LinkContext};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
+use crate::group::apply::ApplyQueue;
 use crate::group::{Groups, OpenState};
 use crate::inbox::Inbox;
 use crate::log_disk::Log;
@@ -13,8 +15,9 @@ use crate::log_end::LogEnd;
 use crate::log_writer;
 use crate::open::{Opened, open};
 use crate::options::{find_member, group_config, node_config};
-use crate::peer_set::PeerSet;
-use crate::peers::{self, Acceptor, Identity, KnownPeers, Peer, Responder};
+use crate::peers::set::PeerSet;
+use crate::peers::{self, Identity, KnownPeers, Peer};
+use crate::shared::Services;
 use crate::slow::SlowLog;
 use crate::{Host, HostExtensions, HostOptions, Member, MemberInfo, Stopping, replicas};
 use quorate_base::Dice;
@@ -170,7 +173,7 @@ fn core_plan(
         flag_peers,
         responder: member.responder.clone(),
         services: services.clone(),
-        shared: Shared {
+        shared: CoreLinks {
             clock: Clock::start(),
             inbox: member.inbox.clone(),
             log: stopping.log.clone(),
@@ -214,7 +217,7 @@ fn start_others(
     directory: Arc<DataDir>,
 ) -> std::io::Result<()> {
     let Member { stopping, services, .. } = &**member;
-    let replicas = replicas::Thread::new(member.clone(), Clock::start());
+    let replicas = crate::replica_thread::Thread::new(member.clone(), Clock::start());
     let threads = vec![
         ("core", core),
         ("apply", stopping.apply[0].start("apply", services.clone())?),
@@ -242,7 +245,7 @@ struct CorePlan {
     flag_peers: Vec<Peer>,
     responder: Responder,
     services: Arc<Services>,
-    shared: Shared,
+    shared: CoreLinks,
 }
 
 /// Starts the core's thread and waits until this member is admitted. With an empty data directory, the other members
@@ -294,7 +297,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
     for listener in listeners {
         match listener.acceptor() {
             Ok(listener) => {
-                quorate_env::spawn_local(peers::serve(listener, acceptor.clone()));
+                quorate_env::spawn_local(accept::serve(listener, acceptor.clone()));
             }
             Err(error) => {
                 let _ = admitted.send(Err(error.to_string()));
@@ -322,7 +325,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
     };
     let node = Node::new(groups.into_iter().map(strong).collect());
     if admitted.send(Ok(())).is_ok() {
-        quorate_env::spawn_local(gossip::run(services, acceptor, gossiped));
+        quorate_env::spawn_local(crate::gossip_task::run(services, acceptor, gossiped));
         let link_context = LinkContext { identity, known };
         Core::new(node, shared, peer_set, link_context).run().await;
     }

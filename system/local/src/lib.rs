@@ -29,5 +29,4 @@ mod supervisor;
 pub mod up;
 pub mod within;
 
-/// The default data directory of a local cluster.
-pub const DATA_DIR: &str = "./quorate-data";
+pub use directory::DATA_DIR;

@@ -65,7 +65,7 @@ pub struct Member {
 
 /// The answer of a member.
 #[derive(Clone, Debug)]
-enum Answer {
+enum Asked {
     Status(Box<StatusResponse>),
     /// The member refused to send its status. Its health pages say whether it has a leader.
     Refused {
@@ -134,7 +134,7 @@ fn disk_advice(name: &str, fault: &str) -> String {
 }
 
 /// The answer of one member, or why there is none.
-async fn look(member: &MemberEntry, credentials: Option<Credentials>) -> Result<Answer, String> {
+async fn look(member: &MemberEntry, credentials: Option<Credentials>) -> Result<Asked, String> {
     let address = member.client_url.trim_start_matches("http://");
     match timeout(ANSWER_LIMIT, TcpStream::connect(address)).await {
         Ok(Ok(_)) => {}
@@ -151,9 +151,9 @@ async fn look(member: &MemberEntry, credentials: Option<Credentials>) -> Result<
     };
     let client = Client::new(options).map_err(|error| error.to_string())?;
     match client.status(StatusRequest {}).await {
-        Ok(status) => Ok(Answer::Status(Box::new(status))),
+        Ok(status) => Ok(Asked::Status(Box::new(status))),
         Err(Error::Server { message: why, .. }) => {
-            Ok(Answer::Refused { has_leader: serves_reads(&member.client_url).await, why })
+            Ok(Asked::Refused { has_leader: serves_reads(&member.client_url).await, why })
         }
         Err(Error::Timeout { .. } | Error::NotConnected { .. }) => {
             Err(format!("no answer in {} s: paused or overloaded", limit.as_secs()))
@@ -184,23 +184,23 @@ async fn serves_reads(url: &str) -> bool {
 }
 
 /// Combines the answers of the members. `quorum` says whether a linearizable read succeeded.
-fn report(cluster: &ClusterFile, answers: Vec<Result<Answer, String>>, quorum: bool) -> Report {
-    let index = |answer: &Answer| match answer {
-        Answer::Status(status) => status.raft_index,
-        Answer::Refused { .. } => 0,
+fn report(cluster: &ClusterFile, answers: Vec<Result<Asked, String>>, quorum: bool) -> Report {
+    let index = |answer: &Asked| match answer {
+        Asked::Status(status) => status.raft_index,
+        Asked::Refused { .. } => 0,
     };
     let furthest = answers.iter().flatten().map(index).max().unwrap_or(0);
-    let needs_login = answers.iter().any(|answer| matches!(answer, Ok(Answer::Refused { .. })));
-    let member = |(entry, answer): (&MemberEntry, Result<Answer, String>)| {
+    let needs_login = answers.iter().any(|answer| matches!(answer, Ok(Asked::Refused { .. })));
+    let member = |(entry, answer): (&MemberEntry, Result<Asked, String>)| {
         let answers = answer.is_ok();
         let (state, told, has_leader) = match answer {
-            Ok(Answer::Status(status)) => {
+            Ok(Asked::Status(status)) => {
                 ("ok".to_owned(), Some(told(&status, furthest)), status.leader != 0)
             }
-            Ok(Answer::Refused { has_leader, why }) if why == NO_LOGIN => {
+            Ok(Asked::Refused { has_leader, why }) if why == NO_LOGIN => {
                 ("ok".to_owned(), None, has_leader)
             }
-            Ok(Answer::Refused { has_leader, why }) => (why, None, has_leader),
+            Ok(Asked::Refused { has_leader, why }) => (why, None, has_leader),
             Err(reason) => (reason, None, false),
         };
         let (name, client_url) = (entry.name.clone(), entry.client_url.clone());
@@ -302,7 +302,7 @@ mod tests {
     use quorate_client::etcd::etcdserverpb::ResponseHeader;
     use std::path::Path;
 
-    fn answer(member: u64, leader: u64, index: u64) -> Result<Answer, String> {
+    fn answer(member: u64, leader: u64, index: u64) -> Result<Asked, String> {
         let header = ResponseHeader { member_id: member, revision: 7, ..Default::default() };
         let status = StatusResponse {
             header: Some(header),
@@ -314,10 +314,10 @@ mod tests {
             db_size_in_use: 30,
             ..Default::default()
         };
-        Ok(Answer::Status(Box::new(status)))
+        Ok(Asked::Status(Box::new(status)))
     }
 
-    fn made(answers: Vec<Result<Answer, String>>, quorum: bool) -> Report {
+    fn made(answers: Vec<Result<Asked, String>>, quorum: bool) -> Report {
         report(&ClusterFile::new(Path::new("/d"), 3, 2379), answers, quorum)
     }
 
@@ -357,7 +357,7 @@ mod tests {
 
     #[test]
     fn a_cluster_that_wants_a_login_is_well_and_says_so() {
-        let refused = |has_leader| Ok(Answer::Refused { has_leader, why: NO_LOGIN.to_owned() });
+        let refused = |has_leader| Ok(Asked::Refused { has_leader, why: NO_LOGIN.to_owned() });
         let report = made(vec![refused(true), refused(true), refused(true)], true);
         assert!(report.healthy && report.leader.is_none());
         assert_eq!(report.members[0].state, "ok");

@@ -14,7 +14,6 @@ use crate::directory::{CONTROL, ClusterFile, Directory, MemberEntry};
 use crate::process::{Ended, Process, State, last_lines};
 use crate::ready::{self, Level};
 use crate::relay::Relays;
-use crate::up;
 
 /// The time limit for a restarted member to answer.
 const RESTART_LIMIT: Duration = Duration::from_secs(30);
@@ -138,9 +137,9 @@ impl Supervisor {
         Some(format!(
             "{text}\n  its log: {}\n  start it again: {} node restart {}{}",
             member.log_file.display(),
-            up::invocation(),
+            crate::directory::invocation(),
             member.name,
-            up::data_dir_flag(&self.directory.path),
+            crate::directory::data_dir_flag(&self.directory.path),
         ))
     }
 
@@ -184,7 +183,7 @@ impl Supervisor {
             | (Action::Join | Action::Leave | Action::Ended, _) => unreachable!("handled above"),
             (Action::Restart, _) => return self.restart(index).await,
             (_, State::Down) => {
-                let restart = format!("{} node restart {name}", up::invocation());
+                let restart = format!("{} node restart {name}", crate::directory::invocation());
                 return Err(format!("{name} does not run: start it with `{restart}`"));
             }
             (Action::Stop, State::Running | State::Paused) => {

@@ -52,8 +52,6 @@
 #![deny(missing_docs)]
 
 mod absent;
-mod arguments;
-mod command;
 mod error;
 pub mod errors;
 mod float;
@@ -67,12 +65,12 @@ pub mod slot;
 pub mod table;
 
 pub use absent::Absent;
-pub use command::{
-    ClientCommand, ClientFilter, ClientKind, ClusterCommand, Command, ConfigCommand, ObjectCommand,
-    ReplyMode,
-};
 pub use error::CommandError;
 pub use float::Float;
 pub use options::{Deadline, Expiry, ExpiryCondition, ScanOptions, SetCondition, SetOperation};
 pub use parser::{Parser, ProtocolError};
 pub use reply::{Protocol, Reply};
+pub use table::command::{
+    ClientCommand, ClientFilter, ClientKind, ClusterCommand, Command, ConfigCommand, ObjectCommand,
+    ReplyMode,
+};

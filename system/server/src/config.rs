@@ -1,11 +1,11 @@
 //! The configuration of a member. The command line parses flags, environment and files; here every value has its type
 //! and unit.
 
-use crate::access::token::TokenOptions;
-use crate::audit::AuditOptions;
-use crate::member::corruption::CorruptionChecks;
-use crate::trace::TraceOptions;
 use quorate_host::{MemberInfo, member_id};
+use quorate_member::audit::AuditOptions;
+use quorate_member::token::TokenOptions;
+use quorate_member::trace::TraceOptions;
+use quorate_services::condition::corruption::CorruptionChecks;
 use quorate_store::Retention;
 use quorate_tls::{ClientFiles, ServerFiles};
 use std::path::PathBuf;

@@ -3,19 +3,19 @@
 //! Each limit is a constant where it is used. A change of one may break another part without any error there: a write that the
 //! API accepts, for example, must also fit into a log entry and into a frame between members. This test fails then.
 
-use crate::access::caller::TOKEN_PATIENCE;
 use crate::front::accept::{CONNECTION_WINDOW, DRAIN, STREAM_WINDOW};
-use crate::front::body::MOST_DISCARDED;
-use crate::large::budget::{SMALL_ANSWER, UNREAD_TIMEOUT};
-use crate::large::pinned::IDLE_TIMEOUT;
-use crate::large::response_chunks::CHUNK;
-use crate::large::streamed_response::{MAX_KEPT_BYTES, RESERVED_BYTES};
-use crate::member::leadership::LONGEST;
-use crate::member::space::{FOR_MERGES, LARGE_DELETE, SCARCE, SPACE_RESERVE};
 use crate::run::{ANSWER_PATIENCE, EXPIRE_EVERY, patience};
-use crate::service::MAX_APPLY_LAG;
-use crate::{errors, trace};
+use quorate_faces::transport::body::MOST_DISCARDED;
 use quorate_host::{APPEND_BYTES, MAX_PENDING};
+use quorate_member::access::caller::TOKEN_PATIENCE;
+use quorate_member::budget::{SMALL_ANSWER, UNREAD_TIMEOUT};
+use quorate_member::errors;
+use quorate_member::large::pinned::IDLE_TIMEOUT;
+use quorate_member::large::response_chunks::CHUNK;
+use quorate_member::large::streamed_response::{MAX_KEPT_BYTES, RESERVED_BYTES};
+use quorate_member::service::MAX_APPLY_LAG;
+use quorate_member::space::{FOR_MERGES, LARGE_DELETE, SCARCE, SPACE_RESERVE};
+use quorate_services::condition::leadership::LONGEST;
 use quorate_storage::log::MAX_PAYLOAD_BYTES;
 use quorate_wire::etcd::{DEFAULT_MAX_REQUEST_BYTES, GRPC_OVERHEAD_BYTES};
 use quorate_wire::peer::MAX_FRAME;
@@ -81,7 +81,7 @@ fn every_limit_fits_into_those_that_depend_on_it() {
     let seconds = format!("{} seconds", UNREAD_TIMEOUT.as_secs());
     assert!(errors::not_taken().message().contains(&seconds), "the error names another time");
     in_order(&[
-        ("an orderly stop", LONGEST + DRAIN + trace::AT_THE_END),
+        ("an orderly stop", LONGEST + DRAIN + quorate_member::trace::AT_THE_END),
         ("the time after which container engines kill a process", Duration::from_secs(10)),
     ]);
 }

@@ -1,41 +1,28 @@
 //! Runs a member as a process: opens its sockets, starts its host and services, and stops them.
 
-use crate::audit::Audit;
-use crate::backup::BackupService;
 use crate::config::Config;
-use crate::discovery;
-use crate::etcd::auth::AuthService;
-use crate::etcd::cluster::ClusterService;
 use crate::extensions::Extensions;
 use crate::front::accept::Thread;
 use crate::front::listen::{Listener, Serves, cannot_listen};
 use crate::front::waiting::answer_probes;
 use crate::front::{Front, FrontOptions};
-use crate::keyspace::Keyspaces;
-use crate::keyspace::admin::KeyspaceService;
-use crate::keyspace::forward::Members;
-use crate::keyspace::places::PlacementService;
-use crate::member::gossip::GossipService;
 use crate::metrics::Metrics;
-use crate::monitor::MonitorService;
-use crate::router::Router;
 use crate::serve_error::ServeError;
-use crate::service::{Limits, Service};
-use crate::services::Services;
 use crate::tls_settings;
-use crate::trace::Tracer;
 use quorate_env::net;
+use quorate_faces::consul::ConsulState;
+use quorate_faces::router::Router;
 use quorate_host::{HostOptions, PeerTls};
+use quorate_member::audit::Audit;
+use quorate_member::route::Route;
+use quorate_member::service::{Limits, Service};
+use quorate_member::trace::Tracer;
+use quorate_services::discovery;
+use quorate_services::monitor::MonitorService;
 use quorate_tls::ServerTls;
-use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
-use quorate_wire::native::v1::backup_server::BackupServer;
-use quorate_wire::native::v1::cut_server::CutServer;
 use quorate_wire::native::v1::faults_server::FaultsServer;
-use quorate_wire::native::v1::gossip_server::GossipServer;
-use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
 use quorate_wire::native::v1::monitor_server::MonitorServer;
-use quorate_wire::native::v1::placement_server::PlacementServer;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -93,7 +80,7 @@ pub async fn serve(
 ) -> Result<(), ServeError> {
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
     let clients = listen_for_clients(&config, extensions)?;
-    let dns = discovery::dns::bind(&extensions.discovery)?;
+    let dns = crate::dns::bind(&extensions.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
     let mut stop = std::pin::pin!(stop);
     let tls =
@@ -117,17 +104,20 @@ pub async fn serve(
     };
     let start = |(options, every)| Audit::start(options, host.member_id(), every);
     let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
-    let (tokens, discovery) =
-        (config.tokens.clone(), discovery::Shared::new(&config.name, &extensions.discovery, &host));
-    let service = Service::new(host.clone(), limits(&config, extensions), tokens, audit, discovery);
+    let (tokens, route) =
+        (config.tokens.clone(), Route::new(tls_settings::forwarding(&config.edge)));
+    let service = Service::new(host.clone(), limits(&config, extensions), tokens, audit, route);
     let service = service.map_err(cannot_start)?;
-    service.consul.configure(&extensions.consul);
-    crate::member::corruption::before_serving(&service, config.corruption).await;
+    service.member_state(|| {
+        discovery::LocalCatalogue::new(&config.name, &extensions.discovery, &host)
+    });
+    ConsulState::of(&service).configure(&extensions.consul);
+    quorate_services::condition::corruption::before_serving(&service, config.corruption).await;
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();
     let tracer = tracer.map_err(ServeError::Start)?;
     let health = HealthReporter::new();
-    crate::member::ready::not_yet(&health).await;
+    crate::ready::not_yet(&health).await;
     let threads = start_threads(
         &config,
         extensions,
@@ -138,18 +128,18 @@ pub async fn serve(
         tracer.as_ref(),
         &health,
     )?;
-    discovery::dns::start(&dns, &service, config.client_threads, &stopped)?;
+    crate::dns::start(&dns, &service, config.client_threads, &stopped)?;
     tokio::select! {
         biased;
         why = host.failed() => return Err(ServeError::Fatal(why)),
         () = &mut stop => {}
-        () = crate::member::periodic::run(&service, &config, extensions, &health) => {}
+        () = crate::periodic::run(&service, &config, extensions, &health) => {}
     }
     tracing::info!("stopping");
-    crate::member::notify::stopping();
-    crate::member::leadership::hand_over(&host, config.election_timeout).await;
+    crate::notify::stopping();
+    quorate_services::condition::leadership::hand_over(&host, config.election_timeout).await;
     stopping.send_replace(true);
-    service.consul.end_waits();
+    ConsulState::of(&service).end_waits();
     for thread in threads {
         thread.join().await;
     }
@@ -276,7 +266,7 @@ fn start_threads(
     tracer: Option<&Arc<Tracer>>,
     health: &HealthReporter,
 ) -> Result<Vec<quorate_env::Thread>, ServeError> {
-    let router = Arc::new(router(config, extensions, service, health).map_err(ServeError::Start)?);
+    let router = Arc::new(router(extensions, service, health).map_err(ServeError::Start)?);
     let count = config.client_threads.max(1);
     let edge = &config.edge;
     let metrics = Metrics::new(count, edge.extensive_metrics, edge.slow_request, tracer);
@@ -323,22 +313,11 @@ fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
 }
 
 fn router(
-    config: &Config,
     extensions: &Extensions,
     service: &Arc<Service>,
     health: &HealthReporter,
 ) -> Result<Router, String> {
-    let limit = config.max_request_bytes + GRPC_OVERHEAD_BYTES;
-    let cluster = pb::cluster_server::ClusterServer::new(ClusterService(service.clone()));
-    let auth = pb::auth_server::AuthServer::new(AuthService(service.clone()));
-    let members = Arc::new(Members::new(tls_settings::forwarding(&config.edge)));
-    service.streams.connect(members.clone());
-    let keyspace = KeyspaceServer::new(KeyspaceService::new(service.clone(), members.clone()));
-    let placement = PlacementServer::new(PlacementService(service.clone()));
-    let gossip = GossipServer::new(GossipService(service.clone()));
-    let reader = crate::cut::Reader { service: service.clone(), members: members.clone() };
-    let backup = BackupServer::new(BackupService(reader.clone()));
-    let cut = CutServer::new(crate::cut::CutService::new(reader));
+    let limit = service.limits.max_message_bytes();
     let monitor =
         MonitorService { service: service.clone(), local: extensions.local_cluster.clone() };
     let laboratory = crate::laboratory::server(extensions.laboratory.clone());
@@ -350,24 +329,12 @@ fn router(
     };
     let reflection = reflect().build_v1().map_err(|error| error.to_string())?;
     let reflection_alpha = reflect().build_v1alpha().map_err(|error| error.to_string())?;
-    let services = Services::new(service, limit);
-    let rest = services
-        .rest
-        .add_service(cluster.max_decoding_message_size(limit))
-        .add_service(auth.max_decoding_message_size(limit))
-        .add_service(keyspace.max_decoding_message_size(limit))
-        .add_service(placement.max_decoding_message_size(limit))
-        .add_service(gossip.max_decoding_message_size(limit))
-        .add_service(backup.max_decoding_message_size(limit))
-        .add_service(cut.max_decoding_message_size(limit))
-        .add_service(discovery::api::server(service, &members).max_decoding_message_size(limit))
+    let routes = Routes::default()
         .add_service(FaultsServer::new(monitor.clone()).max_decoding_message_size(limit))
         .add_service(MonitorServer::new(monitor).max_decoding_message_size(limit))
         .add_service(laboratory.max_decoding_message_size(limit))
         .add_service(health)
         .add_service(reflection)
         .add_service(reflection_alpha);
-    let rest = rest.into_axum_router().fallback(crate::router::unknown_call);
-    let services = Services { rest: Routes::from(rest), ..services };
-    Ok(Router { services, keyspaces: Keyspaces::new(limit, members) })
+    Ok(Router::new(service, routes))
 }

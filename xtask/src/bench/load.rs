@@ -69,14 +69,14 @@ pub struct Window {
 }
 
 /// The state that the clients of a run share.
-pub struct Shared {
+pub struct Run {
     recording: AtomicBool,
     stopped: AtomicBool,
     remaining: AtomicI64,
     latencies: Mutex<Histogram<u64>>,
 }
 
-impl Shared {
+impl Run {
     fn new(operations: i64, recording: bool) -> Arc<Self> {
         Arc::new(Self {
             recording: AtomicBool::new(recording),
@@ -99,7 +99,7 @@ pub async fn run<C: Client>(clients: Vec<C>, extent: Extent, pids: &[u32]) -> Re
         Extent::Timed { .. } | Extent::Drained => i64::MAX,
     };
     let timed = matches!(extent, Extent::Timed { .. });
-    let shared = Shared::new(operations, !timed);
+    let shared = Run::new(operations, !timed);
     let mut tasks = launch(clients, &shared);
     if let Extent::Timed { warm_up, .. } = extent {
         join_for(&mut tasks, Some(warm_up)).await?;
@@ -124,7 +124,7 @@ pub async fn run_until_broken<C: Client, T>(
     clients: Vec<C>,
     interrupt: impl Future<Output = Result<T>>,
 ) -> Result<(T, u64)> {
-    let shared = Shared::new(i64::MAX, true);
+    let shared = Run::new(i64::MAX, true);
     let mut tasks = launch(clients, &shared);
     let outcome = interrupt.await?;
     shared.stopped.store(true, Ordering::Relaxed);
@@ -133,7 +133,7 @@ pub async fn run_until_broken<C: Client, T>(
     Ok((outcome, answered))
 }
 
-fn launch<C: Client>(clients: Vec<C>, shared: &Arc<Shared>) -> JoinSet<ClientResult> {
+fn launch<C: Client>(clients: Vec<C>, shared: &Arc<Run>) -> JoinSet<ClientResult> {
     let mut tasks = JoinSet::new();
     for client in clients {
         tasks.spawn(drive(client, Arc::clone(shared)));
@@ -143,7 +143,7 @@ fn launch<C: Client>(clients: Vec<C>, shared: &Arc<Shared>) -> JoinSet<ClientRes
 
 type ClientResult = std::result::Result<(), Status>;
 
-async fn drive<C: Client>(mut client: C, shared: Arc<Shared>) -> ClientResult {
+async fn drive<C: Client>(mut client: C, shared: Arc<Run>) -> ClientResult {
     while !shared.stopped.load(Ordering::Relaxed)
         && shared.remaining.fetch_sub(1, Ordering::Relaxed) > 0
     {

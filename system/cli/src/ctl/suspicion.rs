@@ -38,7 +38,7 @@ pub struct Arguments {
 }
 
 /// The answer of an endpoint, or why there is none.
-type Answer = Result<GossipSuspicionResponse, String>;
+type Suspicions = Result<GossipSuspicionResponse, String>;
 
 /// Runs the command. Without `--endpoints` it asks the local cluster in `data_dir`.
 pub fn main(arguments: Arguments, data_dir: &Path) -> ExitCode {
@@ -76,7 +76,7 @@ async fn run(global: &Global) -> Result<(), Failure> {
     output.flush()
 }
 
-async fn ask(client: Client) -> Answer {
+async fn ask(client: Client) -> Suspicions {
     client.gossip_suspicion(GossipSuspicionRequest {}).await.map_err(|error| match error.code() {
         Some(Code::Unimplemented) => "gossip needs a build of Quorate with level 7".to_owned(),
         _ => error.to_string(),
@@ -109,7 +109,7 @@ fn rows(answer: &GossipSuspicionResponse) -> impl Iterator<Item = Vec<String>> {
     })
 }
 
-fn as_json((endpoint, answer): &(String, Answer)) -> Value {
+fn as_json((endpoint, answer): &(String, Suspicions)) -> Value {
     let member = |member: &MemberSuspicion| {
         json!({
             "id": format!("{:x}", member.member),

@@ -9,7 +9,7 @@
 use super::discover::members_now;
 use super::link::greet;
 use super::{GREETING_TIMEOUT, Identity, Peer};
-use crate::peer_set::PeerSet;
+use crate::peers::set::PeerSet;
 use quorate_node::newcomer::answers_needed;
 use quorate_wire::hello::{Answer, Purpose};
 use std::collections::{BTreeMap, BTreeSet};

@@ -166,7 +166,7 @@ async fn send_requests(
 
 impl Calls {
     /// Passes the requests of a connection to the server, and sends its responses.
-    pub(super) async fn answer(&self, stream: PeerStream, buffer: BytesMut) -> io::Error {
+    pub async fn answer(&self, stream: PeerStream, buffer: BytesMut) -> io::Error {
         let (responses, queued) = mpsc::unbounded_channel();
         let pass = |(number, request)| {
             let call = IncomingCall { request, number, responses: responses.clone() };

@@ -5,10 +5,11 @@
 //! `--initial-cluster`, and from members that those answers list.
 
 use super::link::greet;
-use super::{GREETING_TIMEOUT, Identity, Peer, PeerTls};
+use super::{GREETING_TIMEOUT, Identity, Peer};
 use crate::MemberInfo;
 use crate::listing::{LEARNED, keep, kept};
-use crate::peer_set::address_of;
+use crate::options::PeerTls;
+use crate::peers::set::address_of;
 use quorate_base::NodeId;
 use quorate_env::Instant;
 use quorate_node::learning::{Found, Inquiry, Learned, MemberList, Start, Step};
@@ -165,6 +166,10 @@ fn unknown(me: &MemberInfo, by: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn discover(directory: &DataDir, joining: &JoiningMember<'_>) -> Result<Learned, String> {
+        quorate_env::block_on(super::discover(directory, joining))
+    }
 
     #[test]
     fn a_kept_list_survives_a_restart_and_damage_is_an_error() {

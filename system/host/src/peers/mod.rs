@@ -3,24 +3,23 @@
 //! Everything here runs on the core's thread: a message gets from the socket to consensus and back without waking
 //! another thread.
 
-mod accept;
 mod admit;
 pub mod calls;
-mod compare;
 mod discover;
 mod known_peers;
 mod levels;
 mod link;
+pub mod set;
 mod stream;
 
-pub use accept::{Acceptor, removed, serve};
 pub use admit::admit;
-pub use compare::{Responder, ask};
 pub use discover::{JoiningMember, discover, members_in_flags};
 pub use known_peers::{KnownPeer, KnownPeers};
 pub use levels::{COMPARES_KEYSPACES, GOSSIPS, LEVEL, needed};
-pub use link::Link;
-pub use stream::{PeerStream, PeerTls};
+pub use link::{Link, greet};
+pub use stream::{PeerStream, host_of};
+
+use crate::options::PeerTls;
 
 use bytes::BytesMut;
 use quorate_base::NodeId;
@@ -88,12 +87,15 @@ pub struct Peer {
     pub addresses: Vec<String>,
 }
 
-fn malformed(error: Malformed) -> io::Error {
+pub fn malformed(error: Malformed) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
 /// Reads until a whole frame has arrived. Bytes after it stay in `buffer`.
-async fn read_frame(stream: &mut PeerStream, buffer: &mut BytesMut) -> io::Result<bytes::Bytes> {
+pub async fn read_frame(
+    stream: &mut PeerStream,
+    buffer: &mut BytesMut,
+) -> io::Result<bytes::Bytes> {
     loop {
         if let Some(body) = get_frame(buffer).map_err(malformed)? {
             return Ok(body);
@@ -105,4 +107,13 @@ async fn read_frame(stream: &mut PeerStream, buffer: &mut BytesMut) -> io::Resul
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
+}
+
+/// The error text for a member that was removed from the cluster.
+pub fn removed(name: &str, id: NodeId, cluster: u64) -> String {
+    format!(
+        "member {name} ({id}) was removed from cluster {cluster:x} and takes no part in it any more: \
+         remove its data directory; to bring the machine back, add it as a new member (quorate \
+         member add) and start it with an empty directory and --initial-cluster-state existing"
+    )
 }

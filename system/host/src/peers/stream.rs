@@ -4,25 +4,14 @@
 //! socket takes and says whether some are left. Without TLS that is one system call.
 
 use super::UNACKNOWLEDGED_TIMEOUT;
+use crate::options::PeerTls;
 use bytes::{Buf, BytesMut};
 use quorate_env::net::Stream;
-use quorate_tls::{ClientStream, ClientTls, PeerCertificate, ServerStream, ServerTls};
+use quorate_tls::{ClientStream, PeerCertificate, ServerStream};
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-
-/// TLS between members.
-#[derive(Clone, Debug)]
-pub struct PeerTls {
-    /// For connections from peers.
-    pub server: Arc<ServerTls>,
-    /// For connections to peers.
-    pub client: ClientTls,
-    /// Accept a peer only if its certificate names the host of one of its peer URLs.
-    pub check_names: bool,
-}
 
 /// A connection between members.
 pub enum PeerStream {

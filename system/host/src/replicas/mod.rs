@@ -1,18 +1,15 @@
 //! Runs the replicas of leaderless keyspaces. The rest of the host passes bytes and group ids, and does not know their kind.
 //!
-//! One thread runs the nodes of all leaderless keyspaces ([`thread`]). It is not the core, because a node reads the keys that it merges, and a slow disk
+//! One thread runs the nodes of all leaderless keyspaces ([`crate::replica_thread`]). It is not the core, because a node reads the keys that it merges, and a slow disk
 //! must not delay consensus. The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of its
 //! entries are 0. The entries stay in the log until the state engine has their effects on disk.
 //!
 //! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
 
-mod causal;
-mod cut;
+pub mod cut;
 mod journal;
-mod thread;
 
 pub(crate) use journal::{Journals, is_journal, read_journals};
-pub(crate) use thread::Thread;
 
 use crate::cut::Cuts;
 use crate::log_disk::Log;
@@ -37,7 +34,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
-type Node = quorate_eventual::Node<Cached<LsmEngine>>;
+pub type Node = quorate_eventual::Node<Cached<LsmEngine>>;
 
 /// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
 const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
@@ -51,9 +48,9 @@ pub struct Group {
     /// The id of the next question.
     pub next: AtomicU64,
     /// The writes of this member's clients that were refused for the limit of keys, and for that of bytes.
-    refused: [AtomicU64; 2],
+    pub refused: [AtomicU64; 2],
     /// See [`Replication::lag`].
-    lag: Histogram,
+    pub lag: Histogram,
 }
 
 /// What clients read without the thread.
@@ -78,47 +75,47 @@ pub struct Replication {
 }
 
 /// A replica on its way to the thread.
-struct Opened {
-    id: GroupId,
-    engine: LsmEngine,
+pub struct Opened {
+    pub id: GroupId,
+    pub engine: LsmEngine,
     /// The number of the last write that the engine has.
-    applied: u64,
+    pub applied: u64,
     /// The writes of the journal that the engine lacks.
-    tail: Vec<Bytes>,
+    pub tail: Vec<Bytes>,
     /// The number of the last write in the journal.
-    last: u64,
+    pub last: u64,
     /// The engine's directory.
-    generations: Generations,
+    pub generations: Generations,
 }
 
 /// What the thread has to do for one keyspace.
 #[derive(Default)]
-struct Inbox {
-    inputs: Vec<Input<Node>>,
+pub struct Inbox {
+    pub inputs: Vec<Input<Node>>,
     /// The clients of the questions among the inputs, by the ids of the questions.
-    clients: Vec<(u64, oneshot::Sender<Told>)>,
+    pub clients: Vec<(u64, oneshot::Sender<Told>)>,
 }
 
 /// What the thread has to do.
 #[derive(Default)]
-struct Work {
-    inboxes: BTreeMap<GroupId, Inbox>,
-    opened: Vec<Opened>,
-    closed: Vec<GroupId>,
+pub struct Work {
+    pub inboxes: BTreeMap<GroupId, Inbox>,
+    pub opened: Vec<Opened>,
+    pub closed: Vec<GroupId>,
     /// Replicas whose journals keep old segments of the log.
-    trims: BTreeSet<GroupId>,
-    suspects: Option<BTreeSet<NodeId>>,
-    is_due: bool,
-    stop: bool,
+    pub trims: BTreeSet<GroupId>,
+    pub suspects: Option<BTreeSet<NodeId>>,
+    pub is_due: bool,
+    pub stop: bool,
 }
 
 impl Work {
-    fn push(&mut self, group: GroupId, input: Input<Node>) {
+    pub fn push(&mut self, group: GroupId, input: Input<Node>) {
         self.inboxes.entry(group).or_default().inputs.push(input);
     }
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("no holder of this lock panics")
 }
 
@@ -126,13 +123,13 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[derive(Default)]
 pub struct Replicas {
     cuts: Arc<Cuts>,
-    used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
+    pub used: Mutex<BTreeMap<GroupId, Arc<Group>>>,
     /// The open replicas, each with the last epoch whose phase it has finished.
-    open: Mutex<BTreeMap<GroupId, Option<u64>>>,
+    pub open: Mutex<BTreeMap<GroupId, Option<u64>>>,
     /// The members that gossip suspects.
-    suspects: Mutex<BTreeSet<NodeId>>,
+    pub suspects: Mutex<BTreeSet<NodeId>>,
     work: Mutex<Work>,
-    wake: Notify,
+    pub wake: Notify,
 }
 
 quorate_storage::send_and_sync!(Replicas { cuts, used, open, suspects, work, wake });
@@ -182,7 +179,7 @@ impl Replicas {
         }
     }
 
-    fn take(&self) -> Work {
+    pub fn take(&self) -> Work {
         let mut work = locked(&self.work);
         let stop = work.stop;
         std::mem::replace(&mut *work, Work { stop, ..Work::default() })
@@ -311,7 +308,7 @@ impl Replicas {
         Ok(())
     }
 
-    /// Ends the work of a group. [`crate::catalogue::CatalogueSignal::ended`] follows.
+    /// Ends the work of a group. [`crate::catalogue_signal::CatalogueSignal::ended`] follows.
     pub fn close(&self, id: GroupId) {
         locked(&self.open).remove(&id);
         self.give(|work| work.closed.push(id));

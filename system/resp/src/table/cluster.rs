@@ -1,9 +1,9 @@
 //! Transactions, and the nodes that clients choose for their keys.
 
 use super::{Spec, all, help, rows};
-use crate::arguments::{Arguments, Parsed};
-use crate::command::Command as C;
 use crate::slot::SLOTS;
+use crate::table::arguments::{Arguments, Parsed};
+use crate::table::command::Command as C;
 use crate::{ClusterCommand, CommandError};
 
 pub(super) const TRANSACTIONS: &[Spec] = rows! { "transactions"

@@ -3,9 +3,9 @@
 use bytes::Bytes;
 
 use super::{Spec, help, rows};
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
 use crate::error::quoted;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 use crate::{ClientCommand, ClientFilter, ClientKind, CommandError, Protocol, ReplyMode};
 
 pub(super) const COMMANDS: &[Spec] = rows! { "connection"

@@ -3,8 +3,8 @@
 use super::keys::scan_options;
 use super::{Spec, one, rows};
 use crate::CommandError;
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 
 pub(super) const COMMANDS: &[Spec] = rows! { "hash"
     "hset" -4 "write denyoom fast" "write hash fast" "" [one(1, "RW update")] "2.0.0"

@@ -1,8 +1,8 @@
 //! Keys of every type.
 
 use super::{Spec, all, help, one, rows};
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 use crate::{CommandError, Deadline, ExpiryCondition, ObjectCommand, ScanOptions};
 
 pub(super) const COMMANDS: &[Spec] = rows! { "generic"

@@ -5,7 +5,9 @@
 //! its arguments. [`Command::parse`](crate::Command::parse) finds the row of a request, and the
 //! answers to `COMMAND` are written from the rows ([`Query::answer`]).
 
+mod arguments;
 mod cluster;
+pub(crate) mod command;
 mod connection;
 mod hashes;
 mod keys;
@@ -18,7 +20,7 @@ use std::fmt;
 
 use bytes::Bytes;
 
-use crate::arguments::{Arguments, Parsed};
+use crate::table::arguments::{Arguments, Parsed};
 use crate::{Absent, Command, CommandError, Reply};
 
 pub use query::{ListFilter, Query};

@@ -2,8 +2,8 @@
 
 use super::{Query, Spec, help, query::ListFilter, rows};
 use crate::ConfigCommand;
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 
 pub(super) const COMMANDS: &[Spec] = rows! { "server"
     "info" -1 "loading stale" "slow dangerous" "nondeterministic_output request_policy:all_shards response_policy:special" [] "1.0.0"

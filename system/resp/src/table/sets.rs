@@ -2,8 +2,8 @@
 
 use super::keys::scan_options;
 use super::{Spec, all, counted, one, rows};
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 use crate::{CommandError, SetOperation};
 
 pub(super) const COMMANDS: &[Spec] = rows! { "set"

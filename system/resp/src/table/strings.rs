@@ -1,9 +1,9 @@
 //! Strings.
 
 use super::{Spec, all, one, pairs, rows};
-use crate::arguments::{Arguments, Parsed, syntax};
-use crate::command::Command as C;
 use crate::errors::INFINITE;
+use crate::table::arguments::{Arguments, Parsed, syntax};
+use crate::table::command::Command as C;
 use crate::{CommandError, Deadline, Expiry, SetCondition};
 
 pub(super) const COMMANDS: &[Spec] = rows! { "string"

@@ -6,8 +6,8 @@
 use super::FlagError;
 use super::settings::Settings;
 use super::value;
-use crate::audit::AuditOptions;
 use crate::{JwtError, JwtKeys, TokenKind, TokenOptions};
+use quorate_member::audit::AuditOptions;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

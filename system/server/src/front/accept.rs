@@ -3,16 +3,17 @@
 use super::Front;
 use super::connection::Connection;
 use super::listen::{Listener, Security, Serves};
-use super::stream::{PeekedStream, Stream, Version};
-use crate::access::identity::PeerIdentity;
+use super::stream::{PeekedStream, Version};
 use crate::metrics::calls::CallMetrics;
-use crate::router::Router;
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_env::Executor;
 use quorate_env::Instant;
 use quorate_env::net::Acceptor;
+use quorate_faces::router::Router;
+use quorate_faces::transport::stream::Stream;
 use quorate_host::half_open::Place;
+use quorate_member::identity::PeerIdentity;
 use quorate_tls::PeerCertificate;
 use std::io;
 use std::net::SocketAddr;
@@ -242,7 +243,7 @@ impl Server {
                     tokio::select! {
                         biased;
                         _ = stopped.wait_for(|stopped| *stopped) => {}
-                        () = crate::redis::serve(self.front.redis.clone(), self.router.clone(), stream) => {}
+                        () = quorate_faces::redis::serve(self.front.redis.clone(), self.router.keyspaces.clone(), stream) => {}
                     }
                 }
                 Ok(Err(error)) => self.rejected(remote_addr, &error),

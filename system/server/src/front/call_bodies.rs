@@ -1,11 +1,11 @@
 //! The bodies of gRPC calls: counts the messages that pass, limits their size, and notes the status of the call.
 
-use crate::errors;
-use crate::large::budget::{Permit, UNREAD_TIMEOUT};
-use crate::large::buffered_response::BufferedResponse;
 use crate::metrics::calls::{Call, MessageCounter};
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use quorate_member::budget::{Permit, UNREAD_TIMEOUT};
+use quorate_member::errors;
+use quorate_member::large::buffered_response::BufferedResponse;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use tonic::{Code, Status};

@@ -1,6 +1,5 @@
 //! Routes each request to the gRPC services, or to the pages and the JSON API.
 
-use super::body::RequestBody;
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
 use super::listen::Serves;
@@ -8,6 +7,7 @@ use super::{origin, pages};
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Request, Response, Version};
 use hyper::body::Incoming;
+use quorate_faces::transport::body::RequestBody;
 use std::convert::Infallible;
 use std::pin::Pin;
 

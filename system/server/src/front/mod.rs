@@ -10,7 +10,6 @@
 pub mod accept;
 mod answer;
 mod authority;
-pub mod body;
 mod call_bodies;
 mod connection;
 mod dashboard;
@@ -23,10 +22,10 @@ pub mod stream;
 pub mod waiting;
 
 use crate::metrics::{Connections, Metrics};
-use crate::redis::Redis;
-use crate::service::Service;
 use gateway::Gateway;
+use quorate_faces::redis::Redis;
 use quorate_host::half_open::HalfOpen;
+use quorate_member::service::Service;
 use quorate_tls::ServerTls;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;

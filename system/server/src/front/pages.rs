@@ -2,18 +2,18 @@
 
 use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};
-use super::body::RequestBody;
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
 use super::gateway::transcode::OWN;
 use super::listen::Serves;
 use super::{dashboard, origin};
-use crate::member::health;
-use crate::member::version::{ETCD_VERSION, cluster_version};
 use crate::metrics::variables;
-use crate::monitor::measure;
 use http::header::HOST;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
+use quorate_faces::transport::body::RequestBody;
+use quorate_member::load::measure;
+use quorate_member::version::{ETCD_VERSION, cluster_version};
+use quorate_services::condition::health;
 use quorate_wire::etcd::calls::Rpc;
 
 /// The prefix of the gateway's calls to etcd's services, and an old one that etcd still accepts.
@@ -35,12 +35,13 @@ pub async fn answer(
         return refusal;
     }
     if connection.serves == Serves::Consul {
-        let client = crate::consul::Client {
+        let client = quorate_faces::consul::Client {
             address: connection.addresses.remote_addr,
             certified: connection.identity.clone(),
         };
         let is_blocking = request.uri().query().is_some_and(|query| query.contains("index="));
-        let answer = crate::consul::answer(&front.service, &front.options.cors, client, request);
+        let answer =
+            quorate_faces::consul::answer(&front.service, &front.options.cors, client, request);
         let answer = std::pin::pin!(answer);
         let response = match is_blocking {
             true => answer.await,
@@ -107,11 +108,11 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     }
     let query = request.uri().query().unwrap_or_default();
     match path {
-        "/health" => health::whole(&front.service, &front.metrics.health, query).await.into(),
+        "/health" => probe_page(health::whole(&front.service, &front.metrics.health, query).await),
         "/version" => with(StatusCode::OK, JSON, version(front)),
         "/debug/vars" => with(StatusCode::OK, JSON, variables::page(&front.service)),
         "/metrics" => {
-            let kind = HeaderValue::from_static(crate::metrics::text::CONTENT_TYPE);
+            let kind = HeaderValue::from_static(quorate_member::metrics_page::CONTENT_TYPE);
             let (front, router) = (front.clone(), connection.router.clone());
             // With thousands of keyspaces the page takes long, and other calls of this thread must not wait for it.
             let page = quorate_env::blocking(move || {
@@ -120,7 +121,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
             with(StatusCode::OK, kind, page.await.expect("it does not panic"))
         }
         _ => match health::probe(&front.service, &front.metrics.health, path, query).await {
-            Some(answer) => answer.into(),
+            Some(answer) => probe_page(answer),
             None => not_found(),
         },
     }
@@ -143,11 +144,9 @@ fn version(front: &Front) -> String {
     )
 }
 
-impl From<health::Answer> for Response<ResponseBody> {
-    fn from(answer: health::Answer) -> Response<ResponseBody> {
-        let status = if answer.is_well { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-        text(status, answer.text)
-    }
+fn probe_page(answer: health::ProbePage) -> Response<ResponseBody> {
+    let status = if answer.is_well { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    text(status, answer.text)
 }
 
 /// Refuses a request without TLS whose `Host` is not a name of this member. A foreign web page may have pointed its own name

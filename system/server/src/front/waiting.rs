@@ -8,12 +8,12 @@
 use super::answer::{not_found, text};
 use super::call_bodies::ResponseBody;
 use super::listen::{Listener, Security, Serves};
-use super::stream::Stream;
 use http::{Request, Response, StatusCode};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_env::net::Acceptor;
+use quorate_faces::transport::stream::Stream;
 use quorate_tls::ServerTls;
 use std::convert::Infallible;
 use std::io;

@@ -1,12 +1,12 @@
 //! Counts gRPC calls. Each thread that serves clients has a shard of its own, so that two cores never write to the same
 //! cache line. A reader adds up the shards.
 
-use crate::trace::{Current, Span, Tracer};
 use http::HeaderMap;
 use prost_reflect::DescriptorPool;
 use quorate_env::Instant;
 use quorate_host::slow::SlowLog;
 use quorate_host::stats::{Counter, Histogram};
+use quorate_member::trace::{Current, Span, Tracer};
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -3,11 +3,11 @@
 //! A member may keep 10,000 keyspaces, and every sample costs memory where it is collected. So an idle keyspace has three
 //! samples, and others are left out while they are 0. A deleted keyspace has none, and its counters are forgotten.
 
-use super::text::{Kind, Page};
-use crate::keyspace::Keyspaces;
-use crate::keyspace::usage::{Limit, Usage};
-use crate::service::Service;
 use quorate_host::GroupId;
+use quorate_member::keyspace::Keyspaces;
+use quorate_member::metrics_page::{Kind, Page};
+use quorate_member::quota::usage::{Limit, Usage};
+use quorate_member::service::Service;
 use quorate_raft::Role;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -1,9 +1,9 @@
 //! The metrics of consensus, the log and the state.
 
-use super::text::{Kind, Page};
-use crate::member::version::{ETCD_VERSION, cluster_version};
-use crate::service::Service;
 use quorate_host::stats::Histogram;
+use quorate_member::metrics_page::{Kind, Page};
+use quorate_member::service::Service;
+use quorate_member::version::{ETCD_VERSION, cluster_version};
 use quorate_raft::Role;
 use std::sync::atomic::Ordering;
 

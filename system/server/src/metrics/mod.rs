@@ -7,20 +7,21 @@ pub mod calls;
 pub mod keyspaces;
 pub mod member;
 mod process;
-pub mod text;
 pub mod variables;
 
-use crate::keyspace::Keyspaces;
-use crate::member::health::{HealthCounts, PROBES};
-use crate::service::Service;
-use crate::trace::Tracer;
 use calls::{CODES, CallMetrics, Catalogue, MethodCalls};
 use prost_reflect::DescriptorPool;
+use quorate_faces::consul::ConsulState;
 use quorate_host::stats::{Counter, Histogram, Observed};
+use quorate_member::keyspace::Keyspaces;
+use quorate_member::metrics_page::{Kind, Page};
+use quorate_member::service::Service;
+use quorate_member::trace::Tracer;
+use quorate_services::condition::health::{HealthCounts, PROBES};
+use quorate_services::discovery::LocalCatalogue;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use text::{Kind, Page};
 use tonic::Code;
 
 /// A counter of a method.
@@ -83,7 +84,7 @@ impl Metrics {
         self.write_calls(&mut page);
         write_front(&mut page, service, connections);
         keyspaces::write(&mut page, service, keyspaces);
-        crate::discovery::write_metrics(&mut page, &service.discovery);
+        quorate_services::discovery::write_metrics(&mut page, LocalCatalogue::of(service));
         process::write(&mut page);
         page.finish()
     }
@@ -273,9 +274,9 @@ fn write_front(page: &mut Page, service: &Service, connections: Connections) {
     let help = "How often calls that wait for a lock or an election were woken.";
     page.counter("quorate_line_wakes_total", help, &service.queue_wakes);
     let help = "How often blocking queries of Consul's API began to wait.";
-    page.counter("quorate_consul_waits_total", help, &service.consul.waits);
+    page.counter("quorate_consul_waits_total", help, &ConsulState::of(service).waits);
     let help = "How often a change woke a blocking query of Consul's API.";
-    page.counter("quorate_consul_wakes_total", help, &service.consul.wakes);
+    page.counter("quorate_consul_wakes_total", help, &ConsulState::of(service).wakes);
     let help =
         "How often the log of changes was read for watchers that are behind the newest events.";
     page.counter("quorate_watch_log_reads_total", help, service.host.feed().log_reads());

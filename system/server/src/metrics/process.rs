@@ -1,7 +1,7 @@
 //! Metrics of the process, from `/proc`. Unreadable values are left out.
 
-use super::text::{Kind, Page};
 use quorate_env::fs;
+use quorate_member::metrics_page::{Kind, Page};
 
 /// The unit of processor times in `/proc`, which is the same on every Linux.
 const TICKS_A_SECOND: f64 = 100.0;

@@ -1,7 +1,7 @@
 //! The page `/debug/vars`, with etcd's variables that are not specific to Go.
 
 use super::process::descriptor_limit;
-use crate::service::Service;
+use quorate_member::service::Service;
 use quorate_raft::Role;
 use serde_json::json;
 

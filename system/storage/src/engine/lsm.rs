@@ -4,7 +4,7 @@ use super::budget::Account;
 use super::memtable::{Copier, Memtable};
 use super::resources::Resources;
 use super::state::{State, TreeView};
-use super::worker::{End, Shared};
+use super::worker::{Background, End};
 use super::{MARK_KEY, MAX_KEY_BYTES, Options, StateError, overflow, repair};
 use bytes::Bytes;
 use lsm_tree::config::PinningPolicy;
@@ -44,7 +44,7 @@ pub struct Stats {
 
 pub struct TreeEngine {
     state: Arc<State>,
-    shared: Arc<Shared>,
+    shared: Arc<Background>,
     resources: Resources,
     /// The size of the active memtable, for the memory budget of all engines.
     account: Arc<Account>,
@@ -111,7 +111,7 @@ impl TreeEngine {
         let seq = newest.max(overflow::newest_write(&overflow)) + 1;
         let dir: Arc<Path> = Arc::from(dir);
         let table_bytes = options.table_bytes;
-        let shared = Shared::new(tree, overflow, dir.clone(), table_bytes, resources);
+        let shared = Background::new(tree, overflow, dir.clone(), table_bytes, resources);
         let shared = Arc::new(shared);
         let (tables, _) = shared.adopt_tables();
         let mark = read_mark(&tables, &dir)?;
@@ -192,7 +192,7 @@ impl TreeEngine {
         assert!(!self.dirty, "publish before a sync: it covers what was published");
         self.request_sync();
         let target = self.sealed_mark;
-        let done = |shared: &Shared| shared.synced.load(Ordering::Acquire) >= target;
+        let done = |shared: &Background| shared.synced.load(Ordering::Acquire) >= target;
         let reached = self.shared.wait_while_stuck(DISK_TIMEOUT, done);
         self.shared.check()?;
         if !reached {
@@ -203,7 +203,7 @@ impl TreeEngine {
     }
 
     pub fn wait_quiet(&mut self, limit: Duration) -> bool {
-        let quiet = self.shared.wait(limit, Shared::is_quiet);
+        let quiet = self.shared.wait(limit, Background::is_quiet);
         self.adopt_tables();
         self.shared.disposal.wait();
         quiet
@@ -321,7 +321,7 @@ impl TreeEngine {
         // The flusher processes memtables in order: when this one is on disk, all older ones are.
         let sealed = &self.state.sealed;
         let awaited = sealed[sealed.len().min(SEALED_LIMIT) - 1].id;
-        let flushed = |shared: &Shared| shared.adopt_tables().1 >= awaited;
+        let flushed = |shared: &Background| shared.adopt_tables().1 >= awaited;
         let flushed = self.shared.wait_while_stuck(DISK_TIMEOUT, flushed);
         self.shared.check()?;
         if !flushed {

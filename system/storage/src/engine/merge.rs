@@ -2,7 +2,7 @@
 
 use super::StateError;
 use super::tables::Tables;
-use super::worker::{CALM, Shared, lock};
+use super::worker::{Background, CALM, lock};
 use lsm_tree::compaction::Leveled;
 use lsm_tree::{AbstractTree, SeqNo};
 use std::sync::Arc;
@@ -37,9 +37,9 @@ enum End {
     NoRoom,
 }
 
-impl Shared {
+impl Background {
     /// Does one merge. Returns when the next turn is due.
-    pub(super) fn merge_turn(self: &Arc<Shared>) -> Option<Instant> {
+    pub(super) fn merge_turn(self: &Arc<Background>) -> Option<Instant> {
         let now = Instant::now();
         let busy_until = lock(&self.queue).busy_until.filter(|until| *until > now);
         let is_busy = busy_until.is_some();

@@ -23,7 +23,7 @@
 use super::StateError;
 use super::lsm::sync_dir;
 use super::tables::Run;
-use super::worker::{Shared, lock};
+use super::worker::{Background, lock};
 use lsm_tree::file::{TABLES_FOLDER, rewrite_atomic};
 use lsm_tree::{AbstractTree, AnyTree, Checksum, SeqNo, Table};
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ const FORMAT: &str = "quorate-overflow 1";
 /// A table in the list: its id and the checksum of its file.
 pub(super) type Name = (u64, u128);
 
-impl Shared {
+impl Background {
     /// Makes a flushed run durable as the newest one: in level 0 of the tree, or in the overflow.
     pub(super) fn add_run(&self, run: Run) -> lsm_tree::Result<()> {
         let mut runs = lock(&self.overflow).clone();
@@ -71,7 +71,7 @@ impl Shared {
 
     /// Moves runs from the overflow to level 0 while there is room, and merges runs of a long overflow once. Returns false if
     /// the overflow is still too long, and another merge would help.
-    pub(super) fn shorten_overflow(self: &Arc<Shared>) -> lsm_tree::Result<bool> {
+    pub(super) fn shorten_overflow(self: &Arc<Background>) -> lsm_tree::Result<bool> {
         let mut runs = lock(&self.overflow).clone();
         if runs.is_empty() {
             return Ok(true);

@@ -4,7 +4,7 @@ use super::Options;
 use super::budget::Budget;
 use super::disposal::{self, Garbage};
 use super::turns::Workers;
-use super::worker::Shared;
+use super::worker::Background;
 use lsm_tree::{Cache, DescriptorTable};
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
@@ -108,12 +108,13 @@ impl Resources {
         let mut started = Vec::from_iter((threads > 0).then(free));
         for _ in 0..threads {
             let (flushes, merges) = (common.clone(), common.clone());
-            started.push(spawn("state-flush", move || flushes.flushes.work(Shared::flush_turn)));
+            started
+                .push(spawn("state-flush", move || flushes.flushes.work(Background::flush_turn)));
             started.push(spawn("state-merge", move || {
                 // Threads that answer clients have priority. On Linux this changes only the calling thread.
                 // If it fails, the thread merges with normal priority.
                 let _ = rustix::process::setpriority_process(None, 5);
-                merges.merges.work(Shared::merge_turn);
+                merges.merges.work(Background::merge_turn);
             }));
         }
         Resources(Arc::new(Inner {

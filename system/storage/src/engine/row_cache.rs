@@ -69,21 +69,21 @@ impl RowCache {
         let written = (0..STRIPES).map(|_| Mutex::new(0)).collect();
         Cached {
             inner,
-            shared: Arc::new(Shared { cache: self.clone(), engine, written }),
+            shared: Arc::new(CachedRows { cache: self.clone(), engine, written }),
             batch: 1,
         }
     }
 }
 
 /// What an engine and its views share.
-struct Shared {
+struct CachedRows {
     cache: Arc<RowCache>,
     engine: u64,
     /// The last batch that wrote to each stripe. Rows change only under the lock of their stripe.
     written: Box<[Mutex<u64>]>,
 }
 
-impl Shared {
+impl CachedRows {
     fn slot(&self, key: &[u8]) -> Slot {
         (self.engine, self.cache.hasher.hash_one(key))
     }
@@ -97,7 +97,7 @@ impl Shared {
 #[derive(Clone)]
 pub struct Cached<T> {
     inner: T,
-    shared: Arc<Shared>,
+    shared: Arc<CachedRows>,
     /// The newest batch that this reader sees. The engine sees the batch that it is writing.
     batch: u64,
 }

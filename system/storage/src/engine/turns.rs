@@ -5,7 +5,7 @@
 //! of the queue. So an engine with much work never has more than one thread of a kind, and the others wait for single
 //! turns. An engine without work is in no queue, and no thread wakes up for it.
 
-use super::worker::{Shared, lock};
+use super::worker::{Background, lock};
 use quorate_engine::EngineError;
 use std::collections::VecDeque;
 use std::panic::AssertUnwindSafe;
@@ -13,18 +13,18 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Instant;
 
 /// Does a part of an engine's work. Returns when the engine needs its next turn, or `None` if nothing is left.
-pub(super) type Turn = fn(&Arc<Shared>) -> Option<Instant>;
+pub(super) type Turn = fn(&Arc<Background>) -> Option<Instant>;
 
 /// An engine in the queue.
 struct Waiting {
-    engine: Arc<Shared>,
+    engine: Arc<Background>,
     /// The earliest start of its next turn.
     at: Instant,
 }
 
 /// An engine that has its turn.
 struct Running {
-    engine: Arc<Shared>,
+    engine: Arc<Background>,
     /// Another turn was asked for meanwhile.
     again: bool,
 }
@@ -39,11 +39,11 @@ struct Queue {
 }
 
 impl Queue {
-    fn waiting(&self, engine: &Shared) -> Option<usize> {
+    fn waiting(&self, engine: &Background) -> Option<usize> {
         self.waiting.iter().position(|job| std::ptr::eq(&*job.engine, engine))
     }
 
-    fn running(&self, engine: &Shared) -> Option<usize> {
+    fn running(&self, engine: &Background) -> Option<usize> {
         self.running.iter().position(|job| std::ptr::eq(&*job.engine, engine))
     }
 }
@@ -57,7 +57,7 @@ pub(super) struct Workers {
 
 impl Workers {
     /// Asks for a turn of an engine as soon as possible.
-    pub fn ask(&self, engine: &Arc<Shared>) {
+    pub fn ask(&self, engine: &Arc<Background>) {
         let mut queue = lock(&self.queue);
         if let Some(running) = queue.running(engine) {
             queue.running[running].again = true;
@@ -72,7 +72,7 @@ impl Workers {
     }
 
     /// Returns true if the engine has no work here. A turn that waits for a later time begins at once.
-    pub fn is_done(&self, engine: &Shared) -> bool {
+    pub fn is_done(&self, engine: &Background) -> bool {
         let mut queue = lock(&self.queue);
         if let Some(waiting) = queue.waiting(engine) {
             queue.waiting[waiting].at = Instant::now();
@@ -83,13 +83,13 @@ impl Workers {
     }
 
     /// The number of turns of all engines that ended, or `None` while this engine has its own turn.
-    pub fn ended_turns(&self, engine: &Shared) -> Option<u64> {
+    pub fn ended_turns(&self, engine: &Background) -> Option<u64> {
         let queue = lock(&self.queue);
         queue.running(engine).is_none().then_some(queue.ended)
     }
 
     /// Removes an engine that is stopped. Waits for the end of its turn, and then holds no reference to it.
-    pub fn leave(&self, engine: &Shared) {
+    pub fn leave(&self, engine: &Background) {
         let mut queue = lock(&self.queue);
         while queue.running(engine).is_some() {
             queue = self.changed.wait(queue).unwrap_or_else(PoisonError::into_inner);
@@ -134,7 +134,7 @@ impl Workers {
     }
 }
 
-fn take(turn: Turn, engine: &Arc<Shared>) -> Option<Instant> {
+fn take(turn: Turn, engine: &Arc<Background>) -> Option<Instant> {
     if engine.stopped() {
         return None;
     }

@@ -59,7 +59,7 @@ pub(super) struct Queue {
 }
 
 /// The data that the writer of an engine and the background threads share.
-pub(crate) struct Shared {
+pub(crate) struct Background {
     pub(super) tree: AnyTree,
     pub(super) dir: Arc<Path>,
     /// The threads and the memory budget.
@@ -92,7 +92,7 @@ pub(crate) struct Shared {
     pub(super) removes_deletes: AtomicBool,
     /// The number of entries that the flusher has written, which distinguishes a slow disk from a hanging one.
     written: AtomicU64,
-    /// The durations of flushes since the last [`Shared::take_flush_times`].
+    /// The durations of flushes since the last [`Background::take_flush_times`].
     flush_times: Mutex<Vec<Duration>>,
 }
 
@@ -113,18 +113,18 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Shared {
+impl Background {
     pub fn new(
         tree: AnyTree,
         overflow: Vec<Run>,
         dir: Arc<Path>,
         table_bytes: u64,
         resources: &Resources,
-    ) -> Shared {
+    ) -> Background {
         let disposal = Disposal::new(resources.garbage(), resources.files(), tree.id());
         let disposal = Arc::new(disposal);
         let tables = Arc::new(Tables::of(&tree, &overflow, &[]).freed_by(&disposal));
-        Shared {
+        Background {
             tree,
             dir,
             common: resources.common().clone(),
@@ -151,14 +151,14 @@ impl Shared {
     }
 
     /// Goes on with the merges that the last process left.
-    pub fn start(self: &Arc<Shared>) {
+    pub fn start(self: &Arc<Background>) {
         if self.young_runs.load(Ordering::Relaxed) > 1 || !lock(&self.overflow).is_empty() {
             self.common.merges.ask(self);
         }
     }
 
     /// Passes a full memtable to the threads that flush.
-    pub fn seal(self: &Arc<Shared>, memtable: Arc<Memtable>, end: End) {
+    pub fn seal(self: &Arc<Background>, memtable: Arc<Memtable>, end: End) {
         self.common.memory.sealed(memtable.bytes());
         lock(&self.queue).sealed.push_back((memtable, end));
         self.common.flushes.ask(self);
@@ -185,9 +185,9 @@ impl Shared {
         self.changed.notify_all();
     }
 
-    /// Like [`Shared::wait`], but only gives up after a whole `limit` in which nothing was written for this engine. While
+    /// Like [`Background::wait`], but only gives up after a whole `limit` in which nothing was written for this engine. While
     /// the engine waits for a thread, the flushes of others count too.
-    pub fn wait_while_stuck(&self, limit: Duration, done: impl Fn(&Shared) -> bool) -> bool {
+    pub fn wait_while_stuck(&self, limit: Duration, done: impl Fn(&Background) -> bool) -> bool {
         let progress = || {
             let written = self.written.load(Ordering::Relaxed);
             (written, self.common.flushes.ended_turns(self))
@@ -205,7 +205,7 @@ impl Shared {
     }
 
     /// Waits until `done` returns true. Returns false after `limit`, or when a thread has failed.
-    pub fn wait(&self, limit: Duration, done: impl Fn(&Shared) -> bool) -> bool {
+    pub fn wait(&self, limit: Duration, done: impl Fn(&Background) -> bool) -> bool {
         let deadline = Instant::now() + limit;
         loop {
             if done(self) {
@@ -271,7 +271,7 @@ impl Shared {
     }
 
     /// Flushes the oldest sealed memtable, and shortens the overflow. Returns when the next turn is due.
-    pub(super) fn flush_turn(self: &Arc<Shared>) -> Option<Instant> {
+    pub(super) fn flush_turn(self: &Arc<Background>) -> Option<Instant> {
         let next = lock(&self.queue).sealed.pop_front();
         let done = next.map_or(Ok(()), |(memtable, end)| {
             let done = match end {
@@ -299,7 +299,7 @@ impl Shared {
     }
 
     fn flush(
-        self: &Arc<Shared>,
+        self: &Arc<Background>,
         memtable: &Memtable,
         mark: u64,
         seq: SeqNo,

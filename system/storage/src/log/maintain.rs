@@ -191,7 +191,7 @@ impl<D: Disk> Log<D> {
                 let read = reader.read(group, next, end + 1, COPY_BYTES).map_err(fatal)?;
                 let entries: Vec<_> = read.into_iter().map(|e| (e.term, e.payload)).collect();
                 self.each_run(next, &entries, |log, first, run| {
-                    let entries = Entries::Shared(run);
+                    let entries = Entries::Segments(run);
                     log.push(RecordRef::Moved { group, first, entries })
                 })?;
                 next += entries.len() as u64;

@@ -10,7 +10,7 @@ use crate::log::batch::{BatchFault, Expected, read_batch, records};
 use crate::log::error::{Corruption, ReadError};
 use crate::log::index::Point;
 use crate::log::record::{Entries, GroupId, RecordRef};
-use crate::log::segment::{Segment, Shared};
+use crate::log::segment::{LogFiles, Segment};
 use crate::log::window::Window;
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -35,7 +35,7 @@ pub struct Entry {
 /// A handle that reads the log from any thread. Clones are cheap.
 #[derive(Debug)]
 pub struct LogReader<D: Disk> {
-    pub(super) shared: Arc<Shared<D>>,
+    pub(super) shared: Arc<LogFiles<D>>,
 }
 
 impl<D: Disk> Clone for LogReader<D> {
@@ -47,7 +47,7 @@ impl<D: Disk> Clone for LogReader<D> {
 type Run<F> = (Point, Arc<Segment<F>>);
 
 impl<D: Disk> LogReader<D> {
-    pub(super) fn new(shared: Arc<Shared<D>>) -> LogReader<D> {
+    pub(super) fn new(shared: Arc<LogFiles<D>>) -> LogReader<D> {
         LogReader { shared }
     }
 

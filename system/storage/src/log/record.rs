@@ -137,28 +137,28 @@ pub(crate) struct SegmentHead {
 /// Entries of one record, in memory or still encoded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Entries<'a> {
-    Shared(&'a [(u64, Bytes)]),
+    Segments(&'a [(u64, Bytes)]),
     Encoded { count: u32, first_term: u64, last_term: u64, body: &'a [u8] },
 }
 
 impl<'a> Entries<'a> {
     pub fn count(&self) -> u64 {
         match self {
-            Entries::Shared(entries) => entries.len() as u64,
+            Entries::Segments(entries) => entries.len() as u64,
             Entries::Encoded { count, .. } => u64::from(*count),
         }
     }
 
     pub fn first_term(&self) -> u64 {
         match self {
-            Entries::Shared(entries) => entries.first().map_or(0, |(term, _)| *term),
+            Entries::Segments(entries) => entries.first().map_or(0, |(term, _)| *term),
             Entries::Encoded { first_term, .. } => *first_term,
         }
     }
 
     pub fn last_term(&self) -> u64 {
         match self {
-            Entries::Shared(entries) => entries.last().map_or(0, |(term, _)| *term),
+            Entries::Segments(entries) => entries.last().map_or(0, |(term, _)| *term),
             Entries::Encoded { last_term, .. } => *last_term,
         }
     }
@@ -166,21 +166,21 @@ impl<'a> Entries<'a> {
     /// True when no term is smaller than the one before it.
     pub fn terms_ascend(&self) -> bool {
         match self {
-            Entries::Shared(entries) => entries.is_sorted_by_key(|(term, _)| *term),
+            Entries::Segments(entries) => entries.is_sorted_by_key(|(term, _)| *term),
             Entries::Encoded { body, .. } => encoded_entries(body).is_sorted_by_key(|(t, _)| t),
         }
     }
 
     fn encoded_len(&self) -> usize {
         match self {
-            Entries::Shared(list) => list.iter().map(|(_, b)| ENTRY_PREFIX + b.len()).sum(),
+            Entries::Segments(list) => list.iter().map(|(_, b)| ENTRY_PREFIX + b.len()).sum(),
             Entries::Encoded { body, .. } => body.len(),
         }
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            Entries::Shared(entries) => {
+            Entries::Segments(entries) => {
                 for (term, payload) in *entries {
                     put_u64(out, *term);
                     put_u32(out, length_u32(payload.len()));
@@ -194,7 +194,7 @@ impl<'a> Entries<'a> {
     /// Term and payload of each entry, in order.
     pub fn for_each(&self, mut visit: impl FnMut(u64, &[u8])) {
         match self {
-            Entries::Shared(entries) => {
+            Entries::Segments(entries) => {
                 for (term, payload) in *entries {
                     visit(*term, payload);
                 }

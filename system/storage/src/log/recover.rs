@@ -29,7 +29,7 @@ use crate::log::opening::{Opening, create_spare, open_segment};
 use crate::log::record::{GroupId, RecordRef, SegmentHead};
 use crate::log::replay::Replay;
 use crate::log::segment::{
-    Catalog, Segment, Shared, Spare, corruption, segment_epoch, segment_name, spare_number,
+    Catalog, LogFiles, Segment, Spare, corruption, segment_epoch, segment_name, spare_number,
 };
 use crate::log::state::EntryId;
 use crate::log::window::Window;
@@ -118,7 +118,7 @@ pub(super) fn open<D: Disk>(disk: D, options: LogOptions) -> Result<(Log<D>, Rec
     let recovered = replay.recovered();
     let Replay { states, groups, .. } = replay;
     let segments = segments.into_iter().map(|s| (s.segment.epoch, s.segment)).collect();
-    let shared = Arc::new(Shared::new(disk, options.identity, Catalog { segments, groups }));
+    let shared = Arc::new(LogFiles::new(disk, options.identity, Catalog { segments, groups }));
     Ok((Log::assemble(options, shared, states, active, spares, next_spare), recovered))
 }
 
@@ -151,7 +151,7 @@ fn create<D: Disk>(
     };
     let segments = BTreeMap::from([(1, opened.segment)]);
     let catalog = Catalog { segments, groups: Indexes::new() };
-    let shared = Arc::new(Shared::new(disk, identity, catalog));
+    let shared = Arc::new(LogFiles::new(disk, identity, catalog));
     let log = Log::assemble(options, shared, states, active, spares, next_spare);
     Ok((log, Recovered { groups: BTreeMap::new(), report: RecoveryReport::default() }))
 }

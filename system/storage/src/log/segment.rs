@@ -55,7 +55,7 @@ pub(crate) struct Spare<F> {
 
 /// The data that the writer shares with readers.
 #[derive(Debug)]
-pub(crate) struct Shared<D: Disk> {
+pub(crate) struct LogFiles<D: Disk> {
     pub disk: D,
     pub identity: u64,
     catalog: RwLock<Catalog<D::File>>,
@@ -69,9 +69,9 @@ pub(crate) struct Catalog<F> {
     pub groups: Indexes,
 }
 
-impl<D: Disk> Shared<D> {
-    pub fn new(disk: D, identity: u64, catalog: Catalog<D::File>) -> Shared<D> {
-        Shared { disk, identity, catalog: RwLock::new(catalog), poison: OnceLock::new() }
+impl<D: Disk> LogFiles<D> {
+    pub fn new(disk: D, identity: u64, catalog: Catalog<D::File>) -> LogFiles<D> {
+        LogFiles { disk, identity, catalog: RwLock::new(catalog), poison: OnceLock::new() }
     }
 
     /// The catalog, for reading.

@@ -15,7 +15,7 @@ fn every_kind() -> Vec<RecordRef<'static>> {
     static SHARED: [(u64, Bytes); 2] =
         [(3, Bytes::from_static(b"one")), (4, Bytes::from_static(b""))];
     let at = EntryId { index: 7, term: 3 };
-    let entries = Entries::Shared(&SHARED);
+    let entries = Entries::Segments(&SHARED);
     let state = GroupState {
         term: 9,
         vote: Some(2),

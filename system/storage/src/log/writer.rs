@@ -7,7 +7,7 @@ use crate::log::index::{self, IndexChange, Place};
 use crate::log::opening::{Opened, Opening, create_spare, open_segment, opening_span};
 use crate::log::reader::LogReader;
 use crate::log::record::{Entries, GroupId, MAX_PAYLOAD_BYTES, Record, RecordRef};
-use crate::log::segment::{Segment, Shared, Spare};
+use crate::log::segment::{LogFiles, Segment, Spare};
 use crate::log::state::{self, States};
 use crate::log::{LogOptions, Recovered, recover};
 use bytes::Bytes;
@@ -26,7 +26,7 @@ const BUFFER_BYTES: usize = 4 << 20;
 /// The log of one data directory: the only writer of its segments.
 pub struct Log<D: Disk> {
     pub(super) options: LogOptions,
-    pub(super) shared: Arc<Shared<D>>,
+    pub(super) shared: Arc<LogFiles<D>>,
     pub(super) states: States,
     pub(super) active: Active<D::File>,
     pub(super) spares: VecDeque<Spare<D::File>>,
@@ -89,7 +89,7 @@ impl<D: Disk> Log<D> {
 
     pub(super) fn assemble(
         options: LogOptions,
-        shared: Arc<Shared<D>>,
+        shared: Arc<LogFiles<D>>,
         states: States,
         active: Active<D::File>,
         spares: VecDeque<Spare<D::File>>,
@@ -203,7 +203,7 @@ impl<D: Disk> Log<D> {
             Record::Entries { group, first_index, entries } => {
                 let group = *group;
                 self.each_run(*first_index, entries, |log, first, run| {
-                    let entries = Entries::Shared(run);
+                    let entries = Entries::Segments(run);
                     log.push(RecordRef::Entries { group, first, entries })
                 })
             }

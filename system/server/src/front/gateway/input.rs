@@ -1,9 +1,9 @@
 //! Turns a stream of JSON objects into the request messages of a call.
 
 use super::transcode::Splitter;
-use crate::front::body::RequestBody;
 use bytes::{Bytes, BytesMut};
 use http_body::{Body, Frame};
+use quorate_faces::transport::body::RequestBody;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tonic::Status;

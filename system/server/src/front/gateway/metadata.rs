@@ -1,9 +1,9 @@
 //! The metadata of a call, from the headers and the parameters of its request, and back into the headers of its response.
 
-use crate::errors::short;
-use crate::keyspace;
 use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use http::request::Parts;
+use quorate_member::errors::short;
+use quorate_member::keyspace;
 use quorate_store::DEFAULT_KEYSPACE;
 use quorate_wire::KEYSPACE_METADATA;
 use tonic::Status;

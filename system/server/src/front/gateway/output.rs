@@ -3,14 +3,14 @@
 use super::error::{ending, http_status, refusal, said};
 use super::transcode::json;
 use crate::front::call_bodies::ResponseBody;
-use crate::large::budget::{Permit, SMALL_ANSWER, UNREAD_TIMEOUT};
-use crate::large::buffered_response::BufferedResponse;
-use crate::service::Service;
 use bytes::{Buf, Bytes, BytesMut};
 use http::{HeaderName, HeaderValue, Response};
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, Full};
 use prost_reflect::MessageDescriptor;
+use quorate_member::budget::{Permit, SMALL_ANSWER, UNREAD_TIMEOUT};
+use quorate_member::large::buffered_response::BufferedResponse;
+use quorate_member::service::Service;
 use std::collections::VecDeque;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};

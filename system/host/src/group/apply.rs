@@ -1,0 +1,165 @@
+//! The apply threads: turn committed log entries into state, responses and watch events.
+//!
+//! One thread serves group 0 and another one all other groups, so that a flood in a keyspace does not delay the catalogue. [`GroupApplier`] does the work
+//! for one group.
+
+use super::applier::GroupApplier;
+use crate::shared::Services;
+use quorate_env::Instant;
+use quorate_env::{Mailbox, Next, Thread, Worker};
+use quorate_node::GroupId;
+use quorate_raft::{Entry, SnapshotMeta};
+use quorate_storage::engine::OpenGeneration;
+use quorate_store::EngineError;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long the thread sleeps when no entry is committed.
+const IDLE: Duration = Duration::from_millis(100);
+
+/// A complete state received from the leader, which replaces this member's state.
+pub struct Replacement {
+    /// The last log entry that the state covers.
+    pub meta: SnapshotMeta,
+    /// The generation of the state engine that holds the state.
+    pub generation: OpenGeneration,
+}
+
+/// What a group has to apply.
+#[derive(Default)]
+struct Work {
+    entries: Vec<Entry>,
+    replacement: Option<Replacement>,
+    sync: bool,
+}
+
+#[derive(Default)]
+struct Queue {
+    opened: Vec<GroupApplier>,
+    closed: Vec<GroupId>,
+    work: BTreeMap<GroupId, Work>,
+    stop: bool,
+}
+
+/// What waits to be applied. Bounded, because consensus hands out only so many entries before it is told that they were
+/// applied.
+#[derive(Default)]
+pub struct ApplyQueue {
+    queue: Arc<Mailbox<Queue>>,
+}
+
+impl ApplyQueue {
+    /// Gives the thread another group. Call it before the group's first entries.
+    pub fn open(&self, group: GroupApplier) {
+        self.queue.post(|queue| queue.opened.push(group));
+    }
+
+    /// Takes a group away from the thread, with all its entries.
+    pub fn close(&self, group: GroupId) {
+        self.queue.post(|queue| {
+            queue.work.remove(&group);
+            queue.closed.push(group);
+        });
+    }
+
+    /// Adds committed entries.
+    pub fn push(&self, group: GroupId, mut entries: Vec<Entry>) {
+        self.queue.post(|queue| {
+            let work = queue.work.entry(group).or_default();
+            if work.entries.is_empty() {
+                work.entries = entries;
+            } else {
+                work.entries.append(&mut entries);
+            }
+        });
+    }
+
+    /// Queues a received state. Consensus hands out no entries until the state is installed.
+    pub fn replace(&self, group: GroupId, replacement: Replacement) {
+        self.queue
+            .post(|queue| queue.work.entry(group).or_default().replacement = Some(replacement));
+    }
+
+    /// Asks for a sync of the state.
+    pub fn sync(&self, group: GroupId) {
+        self.queue.post(|queue| queue.work.entry(group).or_default().sync = true);
+    }
+
+    /// Asks the thread to end when all queued entries are applied.
+    pub fn stop(&self) {
+        self.queue.post(|queue| queue.stop = true);
+    }
+
+    /// Starts the thread, which applies entries until the queue is stopped.
+    pub fn start(&self, name: &str, services: Arc<Services>) -> std::io::Result<Thread> {
+        let thread = ApplyThread {
+            queue: self.queue.clone(),
+            services,
+            groups: BTreeMap::new(),
+            sweeping: BTreeSet::new(),
+            tended_at: Instant::now(),
+        };
+        quorate_env::worker(name, self.queue.clone(), thread)
+    }
+}
+
+/// The state of an apply thread. An engine error stops the member.
+struct ApplyThread {
+    queue: Arc<Mailbox<Queue>>,
+    services: Arc<Services>,
+    groups: BTreeMap<GroupId, GroupApplier>,
+    /// The groups in which a compaction removes old versions.
+    sweeping: BTreeSet<GroupId>,
+    tended_at: Instant,
+}
+
+impl Worker for ApplyThread {
+    fn step(&mut self) -> Next {
+        let queue = std::mem::take(&mut *self.queue.lock());
+        let stop = queue.stop;
+        match self.serve(queue).map_err(|error| self.services.fatal.stop(error.to_string())) {
+            Ok(()) if !stop && self.sweeping.is_empty() => Next::At(self.tended_at + IDLE),
+            Ok(()) if !stop => Next::At(Instant::now()),
+            Ok(()) | Err(()) => Next::End,
+        }
+    }
+}
+
+impl ApplyThread {
+    fn serve(&mut self, Queue { opened, closed, work, .. }: Queue) -> Result<(), EngineError> {
+        let ApplyThread { groups, sweeping, services, .. } = self;
+        for mut group in opened {
+            group.begin()?;
+            sweeping.extend(group.is_sweeping().then(|| group.id()));
+            groups.insert(group.id(), group);
+        }
+        for (id, Work { entries, replacement, sync }) in work {
+            let Some(group) = groups.get_mut(&id) else { continue };
+            group.apply_all(entries)?;
+            if let Some(replacement) = replacement {
+                group.replace(replacement)?;
+            }
+            if sync {
+                group.sync();
+            }
+            group.report_synced();
+            sweeping.extend(group.is_sweeping().then_some(id));
+        }
+        for id in closed {
+            drop(groups.remove(&id));
+            services.catalogue.closed(id);
+        }
+        // One step between batches: a compaction must end even if the member is always busy.
+        for id in std::mem::take(sweeping) {
+            let Some(group) = groups.get_mut(&id) else { continue };
+            group.sweep()?;
+            sweeping.extend(group.is_sweeping().then_some(id));
+        }
+        if self.tended_at.elapsed() >= IDLE {
+            self.tended_at = Instant::now();
+            groups.values_mut().try_for_each(GroupApplier::tend)?;
+        }
+        Ok(())
+    }
+}
