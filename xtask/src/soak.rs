@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take about two hours on two cores.
-const STEPS: [Step; 15] = [
+const STEPS: [Step; 16] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -61,6 +61,12 @@ const STEPS: [Step; 15] = [
         what: "more than ten million transactions in simulated sharded keyspaces",
         environment: &[("QUORATE_SIM_SEED", "0..45000")],
         command: "cargo test --release -p quorate-protocols --test all shards -- --nocapture",
+    },
+    Step {
+        name: "members",
+        what: "300 seeds of each world of whole members",
+        environment: &[],
+        command: ".ci/whole-members 0..300",
     },
     Step {
         name: "values",

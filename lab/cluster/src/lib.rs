@@ -18,6 +18,7 @@ mod oracle;
 mod player;
 pub mod show;
 mod stage;
+mod stories;
 pub mod wires;
 mod world;
 
@@ -29,6 +30,7 @@ pub use node::{Desk, parse_operation};
 pub use oracle::Oracle;
 pub use player::{ClusterProtocol, Heard, Served};
 pub use stage::Stage;
+pub use stories::stories_of;
 pub use wires::{Scripted, Step, StepKind, Wires};
 pub use world::{Letter, Machine, World};
 

@@ -4,6 +4,7 @@ use crate::bands::Bands;
 use crate::clocks::{self, Clock};
 use crate::recipe::Kind;
 use quorate_base::Instant;
+use quorate_members::Run;
 use quorate_node::Node;
 use quorate_protocols::registry::Visitor;
 use quorate_raft::Raft;
@@ -32,7 +33,7 @@ pub struct Ending {
     pub virtual_time: Duration,
     /// The number of events taken from the queue.
     pub happened: u64,
-    /// The number of committed entries.
+    /// The number of committed entries; with whole members, of answered operations.
     pub committed: u64,
     /// How often certain things happened, by name.
     pub counts: BTreeMap<&'static str, u64>,
@@ -94,21 +95,28 @@ pub(crate) fn without_panic_messages<T>(act: impl FnOnce() -> T) -> T {
 
 /// Runs a plan without recording events, which is fast.
 pub fn run(kind: Kind, plan: Plan) -> Ending {
-    match kind {
-        Kind::Raft => play::<Replica<Raft>>(plan, false).0,
-        Kind::Server | Kind::Members | Kind::Keyspaces => play::<Replica<Node>>(plan, false).0,
-        Kind::Protocol(entry) => entry.visit(Play { plan, keep: false }).0,
-    }
+    play_kind(kind, plan, false).0
 }
 
 /// Runs a plan and records every event.
 pub fn record(kind: Kind, plan: Plan) -> Film {
-    let (ending, events) = match kind {
-        Kind::Raft => play::<Replica<Raft>>(plan.clone(), true),
-        Kind::Server | Kind::Members | Kind::Keyspaces => play::<Replica<Node>>(plan.clone(), true),
-        Kind::Protocol(entry) => entry.visit(Play { plan: plan.clone(), keep: true }),
-    };
+    let (ending, events) = play_kind(kind, plan.clone(), true);
     Film::new(kind, plan, events, ending)
+}
+
+fn play_kind(kind: Kind, plan: Plan, keep: bool) -> (Ending, Vec<Event>) {
+    if let Some(world) = kind.whole() {
+        let Run { violation, trace, events, virtual_time, steps, counts, .. } =
+            without_panic_messages(|| world.run(&plan, keep));
+        let committed = counts.get("answered").copied().unwrap_or(0);
+        let ending = Ending { violation, trace, virtual_time, happened: steps, committed, counts };
+        return (ending, events);
+    }
+    match kind {
+        Kind::Raft => play::<Replica<Raft>>(plan, keep),
+        Kind::Server | Kind::Members | Kind::Keyspaces => play::<Replica<Node>>(plan, keep),
+        Kind::Protocol(entry) => entry.visit(Play { plan, keep }),
+    }
 }
 
 /// Plays the simulation of another protocol.

@@ -10,23 +10,33 @@ use std::str::FromStr;
 pub enum Kind {
     /// Raft alone, with a state machine that only computes a hash.
     Raft,
-    /// Whole members: router, leases, applier, clients.
+    /// Members without host and server: router, leases, applier, clients.
     Server,
-    /// Whole members with an operator who adds and removes machines.
+    /// Such members with an operator who adds and removes machines.
     Members,
-    /// Whole members with many keyspaces, which an operator creates, moves and deletes.
+    /// Such members with many keyspaces, which an operator creates, moves and deletes.
     Keyspaces,
-    /// Another protocol, such as Paxos or two-phase commit.
+    /// Another protocol, such as Paxos or two-phase commit, or a world of whole members.
     Protocol(&'static Entry),
 }
 
+/// The worlds of [`Kind::Protocol`].
+fn entries() -> impl Iterator<Item = &'static Entry> {
+    registry::ALL.iter().chain(quorate_members::WORLDS.iter().map(|world| &world.entry))
+}
+
 impl Kind {
+    /// The world of `quorate-members`, if this kind is one.
+    pub(crate) fn whole(self) -> Option<&'static quorate_members::World> {
+        quorate_members::find(self.name())
+    }
+
     /// The kinds with the product's own consensus. [`registry::ALL`] has the other protocols.
     pub const ALL: [Kind; 4] = [Kind::Raft, Kind::Server, Kind::Members, Kind::Keyspaces];
 
     /// The names of all kinds, with commas between them.
     pub fn names() -> String {
-        let others = registry::ALL.iter().map(|entry| entry.name);
+        let others = entries().map(|entry| entry.name);
         Kind::ALL.into_iter().map(Kind::name).chain(others).collect::<Vec<_>>().join(", ")
     }
 
@@ -87,7 +97,7 @@ impl FromStr for Kind {
 
     fn from_str(text: &str) -> Result<Kind, BadRecipe> {
         let found = Kind::ALL.into_iter().find(|kind| kind.name() == text);
-        let found = found.or_else(|| registry::find(text).map(Kind::Protocol));
+        let found = found.or_else(|| entries().find(|it| it.name == text).map(Kind::Protocol));
         found.ok_or_else(|| BadRecipe::World(text.into()))
     }
 }

@@ -267,9 +267,10 @@ impl Recipe {
     /// When `keep` names a fault that does not exist.
     pub fn plan(&self) -> Result<Plan, BadRecipe> {
         let mut plan = match self.kind {
-            Kind::Raft | Kind::Server | Kind::Protocol(_) => {
-                Plan::draw(self.seed, self.nodes, self.sabotage)
-            }
+            Kind::Raft | Kind::Server | Kind::Protocol(_) => match self.kind.whole() {
+                Some(world) => world.plan(self.seed, self.nodes),
+                None => Plan::draw(self.seed, self.nodes, self.sabotage),
+            },
             Kind::Members => {
                 Plan { sabotage: self.sabotage, ..Plan::moving(self.seed, self.nodes) }
             }

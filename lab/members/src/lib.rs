@@ -36,6 +36,7 @@ mod recorder;
 use cluster::Cluster;
 use machine::{Computer, Surroundings};
 use quorate_base::Instant;
+use quorate_base::mutant::Mutant;
 use quorate_protocols::registry::Entry;
 use quorate_sim::oracles::Violation;
 use quorate_sim::swarm::Plan;
@@ -83,6 +84,17 @@ pub static WORLDS: [World; 13] = [
 /// The world with this name.
 pub fn find(name: &str) -> Option<&'static World> {
     WORLDS.iter().find(|world| world.entry.name == name)
+}
+
+/// The known bugs of the layers of a member. The `trap` of each is the name of the world that finds it.
+pub fn mutants() -> impl Iterator<Item = &'static Mutant> {
+    let layers = [
+        quorate_host::mutants::ALL,
+        quorate_member::mutants::ALL,
+        quorate_services::mutants::ALL,
+        quorate_faces::mutants::ALL,
+    ];
+    layers.into_iter().flatten()
 }
 
 /// A run that has ended.

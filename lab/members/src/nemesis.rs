@@ -65,6 +65,7 @@ pub fn plan(seed: u64, nodes: u64, forgets: bool) -> Plan {
     if dice.below(3) == 0 {
         let target = if dice.below(3) == 0 { Target::Node(node) } else { Target::Leader(node) };
         let fault = match dice.below(6) {
+            3 if forgets => Fault::Wipe { target: Target::Node(node) },
             0 => Fault::Crash { target, power: dice.below(2) == 0, again: 0 },
             1 => Fault::Isolate { target, hears: dice.below(2) == 0, speaks: false },
             2 => Fault::Isolate { target, hears: false, speaks: true },

@@ -50,6 +50,9 @@ pub fn run_kinds(mutant: &Mutant, budget: Budget) -> Vec<(RunKind, u64)> {
     if let Some(entry) = registry::of_mutant(mutant.id) {
         return vec![(RunKind::Protocol(entry.name), budget.worlds)];
     }
+    if let Some(world) = quorate_members::find(mutant.trap) {
+        return vec![(RunKind::Protocol(world.entry.name), budget.worlds)];
+    }
     let members = [43, 44, 45, 46, 47, 48, 118, 144, 149, 206, 322, 340, 341, 342, 343, 344, 345];
     match mutant.id {
         id if members.contains(&id) => {

@@ -38,15 +38,17 @@ mod hunt {
         std::panic::set_hook(Box::new(|_| {}));
         let budget = Budget { schedules, worlds };
         let mut found = Vec::new();
-        if let Some(id) = ids.iter().find(|id| mutants::find(**id).is_none()) {
+        let all: Vec<_> = mutants::all().into_iter().chain(quorate_members::mutants()).collect();
+        if let Some(id) = ids.iter().find(|id| all.iter().all(|mutant| mutant.id != **id)) {
             eprintln!(
                 "no mutant has number {id}: docs/internals/mutants.md says how they are numbered"
             );
             return ExitCode::FAILURE;
         }
         // Any other mutant has no stories and simulations. It breaks a law, which the tests of its crate check.
-        let has_runs = |id| matches!(id, ..400 | 900..920) || registry::of_mutant(id).is_some();
-        let all = mutants::all().into_iter().filter(|mutant| has_runs(mutant.id));
+        let has_runs =
+            |id| matches!(id, ..400 | 900..920 | 1100..1200) || registry::of_mutant(id).is_some();
+        let all = all.into_iter().filter(|mutant| has_runs(mutant.id));
         let wanted = all.filter(|mutant| ids.is_empty() || ids.contains(&mutant.id));
         for mutant in wanted {
             match hunt(mutant, budget) {

@@ -6,6 +6,7 @@ use quorate_cluster::Chaos;
 use quorate_node::Node;
 use quorate_protocols::registry;
 use quorate_raft::Raft;
+use quorate_sim::oracles::Violation;
 use quorate_sim::replica::Replica;
 use quorate_sim::runner;
 use quorate_sim::swarm::{Plan, Sabotage};
@@ -28,7 +29,7 @@ pub enum RunKind {
     ServerWithReadReplicas,
     /// Five Raft members with randomly chosen steps.
     Schedule,
-    /// The simulation of another protocol, by its name.
+    /// The simulation of another protocol or of whole members, by its name.
     Protocol(&'static str),
 }
 
@@ -82,10 +83,15 @@ impl RunKind {
                 simulation(runner::run::<Replica<Node>>(Plan::crowded(seed, 3 + seed % 3)))
             }
             RunKind::Schedule => schedule(seed),
-            RunKind::Protocol(name) => {
-                let entry = registry::find(name).expect("the registry has it");
-                simulation(protocol::simulate(entry, seed))
-            }
+            RunKind::Protocol(name) => match quorate_members::find(name) {
+                Some(world) => {
+                    verdict(world.run(&world.plan(seed, 3 + seed % 3 * 2), false).violation)
+                }
+                None => {
+                    let entry = registry::find(name).expect("the registry has it");
+                    simulation(protocol::simulate(entry, seed))
+                }
+            },
         })
     }
 }
@@ -95,15 +101,16 @@ fn plan(seed: u64, nodes: u64) -> Plan {
 }
 
 fn simulation(outcome: Result<runner::Summary, Box<runner::Failure>>) -> Verdict {
-    match outcome {
-        Ok(_) => Verdict::Clean,
-        Err(failure) if failure.violation.property == "assertion" => {
-            Verdict::Panicked(failure.violation.detail)
+    verdict(outcome.err().map(|failure| failure.violation))
+}
+
+fn verdict(violation: Option<Violation>) -> Verdict {
+    match violation {
+        None => Verdict::Clean,
+        Some(Violation { property: "assertion", detail }) => Verdict::Panicked(detail),
+        Some(Violation { property, detail }) => {
+            Verdict::Broken { property: property.to_owned(), detail }
         }
-        Err(failure) => Verdict::Broken {
-            property: failure.violation.property.to_owned(),
-            detail: failure.violation.detail,
-        },
     }
 }
 

@@ -32,18 +32,7 @@ pub fn run_story(path: &Path, mutant: u32) -> io::Result<Option<String>> {
     Ok(result.ok().and_then(Result::err).map(|error| error.to_string()))
 }
 
-/// The stories of a protocol, sorted by name.
-///
-/// # Errors
-/// When the directory cannot be read.
-pub fn stories_of(protocol: &str) -> io::Result<Vec<PathBuf>> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocols");
-    let files = std::fs::read_dir(dir.join(protocol).join("scripts"))?;
-    let mut paths = files.map(|file| Ok(file?.path())).collect::<io::Result<Vec<_>>>()?;
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "story"));
-    paths.sort();
-    Ok(paths)
-}
+pub use quorate_cluster::stories_of;
 
 /// The prefix of the names of a Raft mutant's stories: `t21` for trap 21 of Raft, `b21` for bug class B21.
 pub fn trap(mutant: &Mutant) -> String {

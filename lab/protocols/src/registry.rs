@@ -29,7 +29,7 @@ use std::path::{Path, PathBuf};
 pub struct Entry {
     /// Its name.
     pub name: &'static str,
-    /// Its folder in `protocols/`, which has its stories.
+    /// Its folder in `protocols/` or `rules/`, which has its stories.
     pub folder: &'static str,
     /// The usual number of simulated nodes.
     pub nodes: u64,
@@ -141,9 +141,10 @@ impl Entry {
         }
     }
 
-    /// False for event streams, which send no messages that a story could show, and for shards, whose coordinators are futures.
-    fn has_stories(&self) -> bool {
-        !matches!(self.name, "streams" | "shards")
+    /// False for event streams, which send no messages that a story could show, for shards, whose coordinators are futures, and for
+    /// worlds of other crates.
+    pub fn has_stories(&self) -> bool {
+        ALL.contains(self) && !matches!(self.name, "streams" | "shards")
     }
 
     /// The golden stories, sorted by name.
@@ -154,12 +155,7 @@ impl Entry {
         if !self.has_stories() {
             return Ok(Vec::new());
         }
-        let protocols = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocols");
-        let files = std::fs::read_dir(protocols.join(self.folder).join("scripts"))?;
-        let mut paths = files.map(|file| Ok(file?.path())).collect::<std::io::Result<Vec<_>>>()?;
-        paths.retain(|path| path.extension().is_some_and(|extension| extension == "story"));
-        paths.sort();
-        Ok(paths)
+        quorate_cluster::stories_of(self.folder)
     }
 }
 
@@ -176,8 +172,9 @@ pub fn of_mutant(id: u32) -> Option<&'static Entry> {
 /// The protocol to which a story belongs, if it is one of this crate.
 pub fn of_story(path: &Path) -> Option<&'static Entry> {
     let folder = path.ancestors().nth(2)?;
+    let is_in = |layer, entry: &Entry| folder.ends_with(Path::new(layer).join(entry.folder));
     let mut entries = ALL.iter().filter(|entry| entry.has_stories());
-    entries.find(|entry| folder.ends_with(Path::new("protocols").join(entry.folder)))
+    entries.find(|entry| is_in("protocols", entry) || is_in("rules", entry))
 }
 
 #[cfg(test)]

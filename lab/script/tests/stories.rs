@@ -6,19 +6,10 @@
 use goldenscript::Runner;
 use quorate_node::Node;
 use quorate_script::{StoreStory, Story};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 fn stories(protocol: &str) -> Vec<PathBuf> {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../protocols");
-    let dir = dir.join(protocol).join("scripts");
-    let files = std::fs::read_dir(&dir);
-    let mut paths: Vec<PathBuf> = files
-        .unwrap_or_else(|error| panic!("the stories are in {}: {error}", dir.display()))
-        .map(|file| file.expect("readable").path())
-        .filter(|path| path.extension().is_some_and(|ext| ext == "story"))
-        .collect();
-    paths.sort();
-    paths
+    quorate_cluster::stories_of(protocol).expect("the stories can be read")
 }
 
 /// Runs all stories of a protocol and fails with all those whose output differs.

@@ -5,7 +5,7 @@
 //! number without the earlier writes of its session.
 
 use crate::actor::{Actor, Failed};
-use crate::client::{OPEN_LIMIT, PATIENCE, connect, connect_to, create_keyspace, retry};
+use crate::client::{PATIENCE, connect, connect_to, create_keyspace, retry};
 use crate::verdict::Judged;
 use crate::{Backup, Test};
 use quorate_check::history::Value;
@@ -25,6 +25,9 @@ const KEYSPACES: [(&str, KeyspaceKind, u32); 4] = [
     ("eventual", KeyspaceKind::Eventual, 0),
     ("sharded", KeyspaceKind::Strong, 2),
 ];
+
+/// The backup of a leaderless keyspace takes up to 512 round trips, and the slowest links need 100 ms for one.
+const BACKUP_LIMIT: Duration = Duration::from_secs(120);
 
 /// The last acknowledged number of each client in each keyspace.
 type Numbers = BTreeMap<(u16, usize), u64>;
@@ -65,7 +68,7 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     let (urls, mut dice) = (test.urls(), test.dice.fork(u64::MAX));
     let mut attempt = async || {
         let (before, member) = (written.borrow().clone(), dice.below(urls.len() as u64) as usize);
-        let backup = timeout(OPEN_LIMIT, save(&connect(&urls[member..=member], PATIENCE)?)).await;
+        let backup = timeout(BACKUP_LIMIT, save(&connect(&urls[member..=member], PATIENCE)?)).await;
         saved.replace(Some((
             backup.map_err(|_| "no end")?.map_err(|error| error.to_string())?,
             before,

@@ -29,6 +29,7 @@ mod sharded;
 mod streams;
 mod strong;
 
+pub use moves::stall_watchers;
 pub use rights::root;
 pub use strong::watcher::Lives;
 

@@ -1,9 +1,10 @@
 //! The workload of [`crate::strong`] in a keyspace that most members do not keep, while an operator or a neighbour disturbs it.
 
-use crate::client::{create_keyspace, retry};
+use crate::client::{PATIENCE, connect_to, create_keyspace, retry};
 use crate::eventual::change_weights;
 use crate::verdict::Judged;
-use crate::{Test, strong};
+use crate::{Member, Test, strong};
+use quorate_client::Watcher;
 use quorate_client::etcd::etcdserverpb::WatchCreateRequest;
 use quorate_client::native::{
     KeyspaceAlterRequest, KeyspaceCreateRequest, KeyspaceDeleteRequest, KeyspaceDescribeRequest,
@@ -13,8 +14,6 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 const KEYSPACE: &str = "orders";
-/// The keyspace of the watchers that stop reading.
-const NEIGHBOUR: &str = "neighbour";
 /// So many watchers, each with so many unread values, fill the default windows of an HTTP/2 connection.
 const STALLED: usize = 6;
 const LARGE_VALUES: usize = 4;
@@ -23,23 +22,37 @@ async fn create(test: &Test<'_>, name: &str) -> Result<(), String> {
     create_keyspace(&test.members, name, KeyspaceKind::Strong, KeyspaceSettings::default()).await
 }
 
+/// Creates a keyspace, opens watchers at one member, and writes more than they can take without reading.
+///
+/// # Errors
+/// The cluster does not serve.
+pub async fn stall_watchers(
+    members: &[Member],
+    at: usize,
+    keyspace: &str,
+) -> Result<Vec<Watcher>, String> {
+    create_keyspace(members, keyspace, KeyspaceKind::Strong, KeyspaceSettings::default()).await?;
+    let (url, mut stalled) = (std::slice::from_ref(&members[at].client_url), Vec::new());
+    for _ in 0..STALLED {
+        // Each watcher has a connection of its own.
+        let client = connect_to(keyspace, url, PATIENCE)?;
+        let request = WatchCreateRequest { key: "large".into(), ..Default::default() };
+        stalled.push(retry("a watcher", async || client.watch(request.clone()).await).await?);
+    }
+    let data = connect_to(keyspace, url, PATIENCE)?.data();
+    for _ in 0..LARGE_VALUES {
+        retry("a large value", async || data.put("large", vec![b'x'; 1 << 20]).await).await?;
+    }
+    Ok(stalled)
+}
+
 /// In a quarter of the runs, one member has watchers that never read.
 pub async fn beside_stalled_watchers(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     create(test, KEYSPACE).await?;
-    let mut stalled = Vec::new();
+    let mut _stalled = Vec::new();
     if test.dice.below(4) == 0 {
-        create(test, NEIGHBOUR).await?;
         let member = test.dice.below(test.members.len() as u64) as usize;
-        for _ in 0..STALLED {
-            // Each watcher has a connection of its own.
-            let client = test.each_member(NEIGHBOUR)?.swap_remove(member);
-            let request = WatchCreateRequest { key: "large".into(), ..Default::default() };
-            stalled.push(retry("a watcher", async || client.watch(request.clone()).await).await?);
-        }
-        let data = test.client(NEIGHBOUR)?.data();
-        for _ in 0..LARGE_VALUES {
-            retry("a large value", async || data.put("large", vec![b'x'; 1 << 20]).await).await?;
-        }
+        _stalled = stall_watchers(&test.members, member, "neighbour").await?;
     }
     strong::run(test, KEYSPACE, async {}).await
 }

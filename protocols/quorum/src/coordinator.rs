@@ -2,6 +2,7 @@
 
 use crate::message::{Change, Event, Key, Message, Outcome, Place, Refusal, Token};
 use crate::{KeyState, Node, Storage, Update};
+use quorate_base::mutant::guards_sleep;
 use quorate_base::{Instant, NodeId, Out, Ticket, mutant};
 use quorate_clock::HybridStamp;
 use quorate_ring::Owners;
@@ -88,6 +89,7 @@ impl<V: Update> Writing<V> {
 
     /// Tells the client whether enough replicas have the write.
     fn tell<S: Storage<V>>(&self, is_enough: bool, out: &mut Out<Node<V, S>>) {
+        assert!(!is_enough || !self.has.is_empty() || guards_sleep(), "no replica has the write");
         if self.purpose != Purpose::Expire {
             Node::finish(self.id, self.outcome(is_enough), out);
         }
@@ -225,6 +227,10 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
             Ok(stamp) => stamp,
             Err(error) => return Self::refuse(id, Refusal::Clock(error), out),
         };
+        assert!(
+            stamp > last || guards_sleep(),
+            "an update is not newer than the state that it read"
+        );
         let (state, answer) =
             KeyState::update(known.as_ref(), operation, self.actor(), stamp, time);
         let place = match (&state, &known) {
@@ -268,7 +274,10 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
 
     pub(crate) fn begin_write(&mut self, writing: Writing<V>, out: &mut Out<Self>) {
         let token = self.token();
-        self.writes.insert(token, Box::new(writing));
+        assert!(
+            self.writes.insert(token, Box::new(writing)).is_none(),
+            "two writes have one token"
+        );
         self.store_everywhere(token, out);
     }
 
@@ -348,7 +357,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
         }
         let (token, key) = (self.token(), reading.key.clone());
         let replicas = reading.place.replicas.clone();
-        self.reads.insert(token, Box::new(reading));
+        assert!(self.reads.insert(token, Box::new(reading)).is_none(), "two reads have one token");
         for to in replicas {
             self.send(Ticket(0), to, Message::Fetch { token, key: key.clone() }, out);
         }
@@ -382,7 +391,7 @@ impl<V: Update, S: Storage<V>> Node<V, S> {
     /// Does what the read is for.
     fn answer(&mut self, token: Token, now: Instant, out: &mut Out<Self>) {
         let Some(reading) = self.reads.get_mut(&token) else { return };
-        reading.is_open = false;
+        assert!(std::mem::take(&mut reading.is_open), "a read is answered twice");
         let (id, key, place) = (reading.id, reading.key.clone(), reading.place.clone());
         let (goal, newest) = (reading.goal.clone(), reading.newest());
         let same = reading.found.iter().filter(|(_, state)| *state == newest);

@@ -101,7 +101,14 @@ impl Changer<'_> {
         let ended = self.journal.begun().elapsed();
         self.journal.note("members", map([("end", text(&*told))]));
         (self.tell)(&format!("{:7.1} s  {told}: done", ended.as_secs_f64()));
-        self.struck.push(Struck { fault: change, victim: Some(place), led: false, begun, ended });
+        self.struck.push(Struck {
+            fault: change,
+            name: change.name(),
+            victim: Some(place),
+            led: false,
+            begun,
+            ended,
+        });
         done.map_err(|why| format!("{told}: {why}"))
     }
 

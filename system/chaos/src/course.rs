@@ -11,6 +11,7 @@ use crate::changer::Changer;
 use crate::crew::{Crew, Place};
 use crate::fault::Fault;
 use crate::journal::{Journal, Sample};
+use crate::nemesis::HarshFault;
 use crate::nemesis::{Nemesis, Struck};
 use crate::report::{Report, strikes};
 use crate::verdict::Judged;
@@ -22,6 +23,7 @@ const PROGRESS: Duration = Duration::from_millis(500);
 /// The real cluster of a workload.
 struct Course<'a> {
     options: &'a Options,
+    harsh: &'a [HarshFault],
     subject: &'a Subject,
     tell: &'a dyn Fn(News),
     seed: u64,
@@ -33,14 +35,22 @@ struct Course<'a> {
 /// Runs the workload under faults, writes the page, and returns the results.
 pub async fn run(
     options: &Options,
+    harsh: &[HarshFault],
     subject: &Subject,
     tell: &dyn Fn(News),
 ) -> Result<Report, String> {
     let seed = options.seed.unwrap_or(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
     let places = subject.members().len();
     let lives = Arc::new(Lives::new(places));
-    let course =
-        Course { options, subject, tell, seed, lives: lives.clone(), record: RefCell::default() };
+    let course = Course {
+        options,
+        harsh,
+        subject,
+        tell,
+        seed,
+        lives: lives.clone(),
+        record: RefCell::default(),
+    };
     let mut test = Test::new(&course, subject.addresses(), lives, seed);
     (test.clients, test.rate, test.out) =
         (options.clients, options.rate, Some(options.out.clone()));
@@ -85,14 +95,13 @@ impl quorate_workloads::Cluster for Course<'_> {
 impl Course<'_> {
     /// Injects faults for the given time, and stops the journal. Fails if none of the faults can strike this cluster.
     async fn rage(&self, journal: &Arc<Journal>) -> Result<Injected, String> {
-        let Course { options, subject, tell, seed, lives, .. } = self;
+        let Course { options, subject, tell, seed, .. } = self;
         let say = |words: &str| tell(News::Event(words));
         let members = subject.addresses();
         let first = members.iter().filter(|member| !member.is_spare).count();
         say(&format!("seed {seed}, {first} members, for {:?}", options.lasting));
         let (crew, dice) = (Arc::new(Crew::new(first, members.len())), Dice::new(!seed));
-        let (mut nemesis, mut changer) =
-            disturbers(options, subject, journal, lives, &crew, dice, &say)?;
+        let (mut nemesis, mut changer) = disturbers(self, journal, &crew, dice, &say)?;
         let (raged, changed) = tokio::select! {
             both = rage_and_change(&mut nemesis, &mut changer, options.lasting) => both,
             () = show_progress(*tell, journal) => unreachable!("it never ends"),
@@ -113,6 +122,8 @@ impl Course<'_> {
             complaints.extend(changer.settled().await);
             injected.judged.push(Judged::of("members", complaints, changes_told(&struck, &crew)));
         }
+        injected.clock_error = nemesis.clock_error;
+        injected.has_forgotten = struck.iter().any(|it| it.name == HarshFault::OlderCopy.name());
         injected.present =
             crew.at(Place::Voter).into_iter().map(|at| members[at].clone()).collect();
         for it in struck.iter().filter(|struck| struck.fault == Fault::Isolate) {
@@ -130,10 +141,8 @@ impl Course<'_> {
 /// # Errors
 /// None of the faults can strike this cluster.
 fn disturbers<'a>(
-    options: &Options,
-    subject: &Subject,
+    Course { options, harsh, subject, lives, .. }: &Course<'_>,
     journal: &Arc<Journal>,
-    lives: &Arc<Lives>,
     crew: &Arc<Crew>,
     mut dice: Dice,
     tell: &'a dyn Fn(&str),
@@ -156,10 +165,12 @@ fn disturbers<'a>(
         tell,
         struck: Vec::new(),
     };
+    let faults = faults.into_iter().filter(|it| !(alone && it.needs_others())).map(|it| (it, None));
     let nemesis = Nemesis {
         directory: subject.directory().to_owned(),
         members: subject.members().to_vec(),
-        faults: faults.into_iter().filter(|fault| !(alone && fault.needs_others())).collect(),
+        faults: faults.chain(harsh.iter().map(|it| (it.resembles(), Some(*it)))).collect(),
+        clock_error: Duration::ZERO,
         journal: journal.clone(),
         lives: lives.clone(),
         crew: crew.clone(),

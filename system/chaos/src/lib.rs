@@ -32,6 +32,7 @@ use quorate_local::within::Within;
 use quorate_workloads::{Member, client, journal, verdict};
 
 pub use fault::Fault;
+pub use nemesis::HarshFault;
 pub use report::Report;
 
 /// The number of places for members in a cluster whose membership changes.
@@ -58,6 +59,16 @@ pub struct Options {
     pub rate: u32,
     /// The directory for the page and the histories.
     pub out: PathBuf,
+}
+
+/// More options of a test. [`Options`] gets no new fields.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Extensions {
+    /// The first port of a new cluster; `None` for free ones.
+    pub base_port: Option<u16>,
+    /// More faults to choose from.
+    pub faults: Vec<HarshFault>,
 }
 
 /// The keyspaces of a test. All kinds but the first need a new cluster, whose membership stays as it is.
@@ -108,9 +119,22 @@ pub enum News<'a> {
 /// # Errors
 /// One sentence: the test cannot begin, or its results cannot be written.
 pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
+    run_with(options, &Extensions::default(), tell)
+}
+
+/// Like [`run`], with more options.
+///
+/// # Errors
+/// Those of [`run`].
+pub fn run_with(options: &Options, more: &Extensions, tell: &dyn Fn(News)) -> Result<u8, String> {
+    let may_forget = matches!(options.kind, Kind::Eventual | Kind::Causal)
+        && matches!(options.cluster, Cluster::New { nodes: 3.., .. });
+    if more.faults.contains(&HarshFault::OlderCopy) && !may_forget {
+        return Err("older-copy needs other replicas, and consensus does not survive it: use --kind eventual or causal, with 3 or 5 members".to_owned());
+    }
     let runtime = prepare(options)?;
-    let subject = Subject::open(options)?;
-    let report = runtime.block_on(course::run(options, &subject, tell));
+    let subject = Subject::open(options, more.base_port)?;
+    let report = runtime.block_on(course::run(options, &more.faults, &subject, tell));
     let report = match report {
         Ok(report) => report,
         Err(why) => {
@@ -131,12 +155,24 @@ pub fn run(options: &Options, tell: &dyn Fn(News)) -> Result<u8, String> {
 /// # Errors
 /// One sentence: the cluster cannot be started, or it does not serve.
 pub fn explain_cap(options: &Options, tell: &dyn Fn(News)) -> Result<Vec<cap::Row>, String> {
+    explain_cap_with(options, &Extensions::default(), tell)
+}
+
+/// Like [`explain_cap`], with the first port of `more`.
+///
+/// # Errors
+/// Those of [`explain_cap`].
+pub fn explain_cap_with(
+    options: &Options,
+    more: &Extensions,
+    tell: &dyn Fn(News),
+) -> Result<Vec<cap::Row>, String> {
     if !matches!(options.cluster, Cluster::New { nodes: 3, .. }) {
         return Err("the experiment needs a new cluster of three members".to_owned());
     }
     let is_new = !options.out.exists();
     let runtime = prepare(options)?;
-    let subject = Subject::open(options)?;
+    let subject = Subject::open(options, more.base_port)?;
     let rows = runtime.block_on(cap::measure(&subject, tell));
     let is_fine = rows.as_ref().is_ok_and(|rows| rows.iter().all(cap::Row::agrees));
     let closed = subject.close(options, u8::from(!is_fine));
@@ -162,7 +198,7 @@ enum Subject {
 }
 
 impl Subject {
-    fn open(options: &Options) -> Result<Subject, String> {
+    fn open(options: &Options, base_port: Option<u16>) -> Result<Subject, String> {
         match &options.cluster {
             Cluster::Running(_) if options.kind != Kind::Strong => {
                 Err("eventual, causal and sharded keyspaces are tested in a new cluster".to_owned())
@@ -177,7 +213,8 @@ impl Subject {
                 let is_fixed = *nodes == 1 || options.kind != Kind::Strong;
                 let spares = if is_fixed { 0 } else { PLACES.saturating_sub(*nodes) };
                 flags.extend(is_eventual.then(|| quorate_workloads::REDIS_DATABASES.to_owned()));
-                let within = Within::start(&directory, *nodes, spares, is_eventual, &flags)?;
+                let within =
+                    Within::start_on(base_port, &directory, (*nodes, spares), is_eventual, &flags)?;
                 Ok(Subject::Own { within, directory })
             }
         }

@@ -155,7 +155,7 @@ fn members(svg: &mut String, story: &Story, axis: &Axis, top: f64) {
                 class(struck.fault),
                 y + 4.0,
                 LANE - 8.0,
-                struck.fault,
+                struck.name,
                 member + 1
             );
         }
@@ -293,11 +293,9 @@ fn page(story: &Story, svg: &str) -> String {
         );
     }
     let mut counts = String::new();
-    for fault in Fault::ALL {
-        let count = story.struck.iter().filter(|struck| struck.fault == fault).count();
-        if count > 0 {
-            let _ = write!(counts, "<span class=\"key {}\">{count} {fault}</span>", class(fault));
-        }
+    for (struck, count) in crate::nemesis::counts(story.struck) {
+        let (class, name) = (class(struck.fault), struck.name);
+        let _ = write!(counts, "<span class=\"key {class}\">{count} {name}</span>");
     }
     let (headline, subtitle) = (escape(story.headline), escape(&story.subtitle));
     format!(
@@ -337,9 +335,30 @@ mod tests {
     fn a_page_shows_every_fault_and_finding_and_escapes_what_it_is_told() {
         let at = Duration::from_secs;
         let struck = [
-            Struck { fault: Fault::Kill, victim: Some(1), led: true, begun: at(2), ended: at(4) },
-            Struck { fault: Fault::Add, victim: Some(2), led: false, begun: at(3), ended: at(5) },
-            Struck { fault: Fault::Blackout, victim: None, led: true, begun: at(6), ended: at(8) },
+            Struck {
+                fault: Fault::Kill,
+                name: Fault::Kill.name(),
+                victim: Some(1),
+                led: true,
+                begun: at(2),
+                ended: at(4),
+            },
+            Struck {
+                fault: Fault::Add,
+                name: Fault::Add.name(),
+                victim: Some(2),
+                led: false,
+                begun: at(3),
+                ended: at(5),
+            },
+            Struck {
+                fault: Fault::Blackout,
+                name: Fault::Blackout.name(),
+                victim: None,
+                led: true,
+                begun: at(6),
+                ended: at(8),
+            },
         ];
         let sample = |at, took, ending| Sample { at, took, ending };
         let samples =

@@ -57,16 +57,15 @@ impl Report {
         [500, 990].map(|part| f64::from(quantile(&took, part)) / 1_000.0)
     }
 
-    fn faults(&self) -> Vec<(Fault, usize)> {
-        let all = Fault::ALL.map(|fault| (fault, strikes(&self.struck, fault)));
-        all.into_iter().filter(|(_, count)| *count > 0).collect()
+    fn faults(&self) -> impl Iterator<Item = (&'static str, usize)> {
+        crate::nemesis::counts(&self.struck).map(|(struck, count)| (struck.name, count))
     }
 
     /// The verdict for people.
     pub fn text(&self) -> String {
         let samples = &self.samples;
         let seconds = self.lasted.as_secs_f64();
-        let faults = self.faults().into_iter().map(|(fault, count)| format!("{count} {fault}"));
+        let faults = self.faults().map(|(fault, count)| format!("{count} {fault}"));
         let [half, most] = self.latencies();
         let mut text = format!(
             "\n{} operations in {seconds:.1} s ({:.0}/s): {} answered, {} refused, {} unknown; half within {half:.1} ms, \
@@ -107,10 +106,8 @@ impl Report {
                 json!({"judge": judged.name, "verdict": "no", "evidence": said})
             }
         };
-        let faults = self
-            .faults()
-            .into_iter()
-            .map(|(fault, count)| (fault.name().to_owned(), serde_json::Value::from(count)));
+        let faults =
+            self.faults().map(|(fault, count)| (fault.to_owned(), serde_json::Value::from(count)));
         let [half, most] = self.latencies();
         json!({
             "verdict": self.headline(),

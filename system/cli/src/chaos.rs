@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use quorate_chaos::cap::{Call, MINORITY_LIMIT, Row, Side};
-use quorate_chaos::{Cluster, Fault, News, Options};
+use quorate_chaos::{Cluster, Extensions, Fault, HarshFault, News, Options};
 use quorate_local::DATA_DIR;
 use serde_json::json;
 
@@ -45,6 +45,9 @@ the leader once. Members come and go while the others go on: the cluster grows t
 dead member is replaced by two commands, again and again; with --keep-members it stays as it is, as does a
 cluster that runs already, or one of a single member.
 
+These strike only if --faults names them: freeze (a pause of two minutes), clock-step, full-disk, bad-clients (they
+stop reading or give up), and with --kind eventual or causal older-copy (of the data directory).
+
 --kind eventual, --kind causal and --shards change the weights of members instead, so that keys move in a cluster of five.
 
 It writes chaos.html (a picture), history.jsonl (quorate check --model etcd) and watches.jsonl
@@ -70,8 +73,8 @@ pub struct ChaosArguments {
     #[arg(long)]
     seed: Option<u64>,
     /// What may happen, separated by commas
-    #[arg(long, value_name = "LIST", value_parser = Fault::parse, value_delimiter = ',', default_value = "all")]
-    faults: Vec<Vec<Fault>>,
+    #[arg(long, value_name = "LIST", value_parser = faults, value_delimiter = ',', default_value = "all")]
+    faults: Vec<(Vec<Fault>, Option<HarshFault>)>,
     /// Leave the members as they are: nobody is added, removed or replaced
     #[arg(long)]
     keep_members: bool,
@@ -87,6 +90,9 @@ pub struct ChaosArguments {
     /// Where the cluster's data goes, and stays [default: in the directory of --out, until all is well]
     #[arg(long, value_name = "DIR", conflicts_with = "running")]
     data_dir: Option<PathBuf>,
+    /// Port of the first member for clients, as for `quorate up` [default: free ports]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_480), conflicts_with = "running")]
+    base_port: Option<u16>,
     /// Use the cluster of `quorate up` in this directory instead of one of its own
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = DATA_DIR)]
     running: Option<PathBuf>,
@@ -114,6 +120,18 @@ enum Output {
     Json,
 }
 
+/// The faults that one word of `--faults` selects.
+fn faults(word: &str) -> Result<(Vec<Fault>, Option<HarshFault>), String> {
+    let names: Vec<_> = HarshFault::ALL.iter().map(|fault| fault.name()).collect();
+    match names.iter().position(|name| *name == word) {
+        Some(at) => Ok((Vec::new(), Some(HarshFault::ALL[at]))),
+        None => match Fault::parse(word) {
+            Ok(faults) => Ok((faults, None)),
+            Err(why) => Err(format!("{why} but {}", names.join(", "))),
+        },
+    }
+}
+
 impl ChaosArguments {
     fn options(self) -> Options {
         let ChaosArguments { nodes, data_dir, flags, .. } = self;
@@ -131,7 +149,7 @@ impl ChaosArguments {
             },
             lasting: self.lasting,
             seed: self.seed,
-            faults: self.faults.concat(),
+            faults: self.faults.into_iter().flat_map(|(faults, _)| faults).collect(),
             keep_members: self.keep_members,
             clients: self.clients,
             rate: self.rate,
@@ -157,9 +175,12 @@ pub fn main(arguments: ChaosArguments) -> ExitCode {
             if is_json { println!("{}", report.json()) } else { print!("{}", report.text()) }
         }
     };
+    let mut more = Extensions::default();
+    more.base_port = arguments.base_port;
+    more.faults = arguments.faults.iter().filter_map(|(_, harsh)| *harsh).collect();
     let result = match arguments.explain_cap {
-        false => quorate_chaos::run(&arguments.options(), &tell),
-        true => quorate_chaos::explain_cap(&arguments.options(), &tell).map(|rows| {
+        false => quorate_chaos::run_with(&arguments.options(), &more, &tell),
+        true => quorate_chaos::explain_cap_with(&arguments.options(), &more, &tell).map(|rows| {
             drop(line.take());
             if is_json {
                 println!("{}", cap_json(&rows))

@@ -81,6 +81,9 @@ mod tests {
         let command = Arguments::command();
         let names: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
         assert_eq!(names, NAMES);
+        for name in NAMES {
+            assert!(include_str!("ctl/help.txt").contains(&format!("\n  {name} ")), "{name}");
+        }
         Arguments::command().debug_assert();
     }
 

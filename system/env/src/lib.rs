@@ -22,6 +22,7 @@
 #![deny(missing_docs)]
 
 pub mod fs;
+mod injected;
 pub mod net;
 
 mod background;
@@ -32,6 +33,7 @@ mod thread;
 mod worker;
 
 pub use background::Background;
+pub use injected::inject;
 pub use machine::{Job, Machine, enter, is_simulated};
 pub use task::{Executor, Spawner, blocking, spawn, spawn_in, spawn_local};
 pub use thread::{Thread, block_on, processors, thread, thread_id};
@@ -46,7 +48,7 @@ use std::time::{Duration, UNIX_EPOCH};
 pub fn time_of_day() -> Duration {
     match machine::current() {
         Some(machine) => machine.time_of_day(),
-        None => UNIX_EPOCH.elapsed().unwrap_or_default(),
+        None => injected::time_of_day(UNIX_EPOCH.elapsed().unwrap_or_default()),
     }
 }
 

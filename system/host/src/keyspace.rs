@@ -3,6 +3,7 @@
 use crate::group::Group;
 use crate::{EventBuffer, Failure, Host, Status, View, peers};
 use quorate_base::NodeId;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_node::{Ask, GroupId, MAX_VOTERS, Request};
 use quorate_raft as raft;
@@ -182,7 +183,9 @@ impl Host {
         effect: Effect,
         max_bytes: usize,
     ) -> Result<Outcome, Failure> {
-        if let Some(cut) = self.unrecorded_cut() {
+        if let Some(cut) = self.unrecorded_cut()
+            && !mutant!(HOST_1103_WRITE_BEFORE_ITS_CUT)
+        {
             // This happens once for each cut. The box keeps the future of all other writes small.
             Box::pin(self.record_cut(cut, None)).await?;
         }

@@ -7,6 +7,7 @@ use crate::inbox::Inbox;
 use crate::log_disk::Log;
 use crate::log_end::LogEnd;
 use crate::shared::Services;
+use quorate_base::mutant;
 use quorate_base::{Input, Ticket};
 use quorate_env::Instant;
 use quorate_env::{Mailbox, Next, Thread, Worker};
@@ -275,9 +276,14 @@ fn persist(
     let begun = Instant::now();
     log.append(&records)?;
     stats.log_write.observe(begun.elapsed());
+    if mutant!(HOST_1106_JOURNAL_NOT_SYNCED) {
+        services.replicas.durable(std::mem::take(&mut durable));
+    }
     if waits || !durable.is_empty() {
         let begun = Instant::now();
-        log.sync()?;
+        if !mutant!(HOST_1100_LOG_NOT_SYNCED) {
+            log.sync()?;
+        }
         stats.log_sync.observe(begun.elapsed());
         if let Some(last) = last.filter(|_| waits) {
             inbox.push(Input::Durable(last));

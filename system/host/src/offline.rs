@@ -35,9 +35,7 @@ use quorate_storage::{
     DataDir, DurableState, Log, LogOptions, Meta, RealDisk, Record, files, random_incarnation,
     restore_groups, to_record,
 };
-use quorate_store::{
-    Applier, Importer, Installer, Keyspace, KeyspaceKind, Options as StoreOptions,
-};
+use quorate_store::{Applier, Importer, Installer, Keyspace, Options as StoreOptions};
 use std::collections::BTreeMap;
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -200,18 +198,18 @@ pub fn restore_keyspaces(
     let (mut keyspaces, mut journals) = (Vec::new(), Vec::new());
     for (keyspace, file) in &mut plan.others {
         let is_mine = keyspace.members.contains(&me.id.0);
-        let content = match keyspace.kind {
-            KeyspaceKind::Strong if is_mine => {
+        let content = match keyspace.kind.is_leaderless() {
+            _ if !is_mine => None,
+            false => {
                 let membership = Membership::of(keyspace.members.iter().copied().map(NodeId));
                 let view = fill(&directory, keyspace, file, &membership, new, &mut writing)?;
                 groups.insert(keyspace.id, (view.applied(), membership));
                 Some((view.revision(), view.keys()))
             }
-            KeyspaceKind::Eventual | KeyspaceKind::Causal if is_mine => {
+            true => {
                 journals.push(eventual::journal(keyspace.id));
                 Some((0, eventual::fill(&directory, keyspace.id, file, &mut writing)?))
             }
-            KeyspaceKind::Strong | KeyspaceKind::Eventual | KeyspaceKind::Causal => None,
         };
         let members = new.members.iter().filter(|member| keyspace.members.contains(&member.id.0));
         let members = members.map(|member| member.name.clone()).collect();

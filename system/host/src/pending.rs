@@ -1,6 +1,7 @@
 //! The table of local commands that wait for their outcomes.
 
 use crate::Failure;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_store::{OpId, Outcome};
 use std::collections::VecDeque;
@@ -37,6 +38,7 @@ impl Pending {
     /// Creates an empty table. No process of the cluster may ever have used this `origin`.
     pub fn new(origin: u64, limit: usize) -> Pending {
         let table = Table { floor: 1, waiting: VecDeque::new(), count: 0 };
+        let origin = if mutant!(HOST_1102_ORIGIN_REUSED) { 1 } else { origin };
         Pending { origin, limit, table: Mutex::new(table) }
     }
 

@@ -5,6 +5,7 @@
 
 use crate::Failure;
 use crate::inbox::ReadWaiter;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_node::Freshness;
 use std::collections::BTreeMap;
@@ -53,12 +54,26 @@ impl ReadBarrier {
         {
             let mut state = self.state.lock().expect("no holder of this lock panics");
             state.freshness.note_read_index(index, requested);
-            if state.applied < index {
+            if state.applied < index && !mutant!(HOST_1101_READ_BEFORE_APPLY) {
                 let new = || Waiting { since: Instant::now(), readers: Vec::new() };
                 state.waiting.entry(index).or_insert_with(new).readers.append(&mut readers);
             }
         }
         release(readers);
+    }
+
+    /// Waits until `index` is applied. Unlike a read index, it says nothing about the age of the state.
+    pub async fn reach(&self, index: u64) {
+        let (waiter, reached) = tokio::sync::oneshot::channel();
+        {
+            let mut state = self.state.lock().expect("no holder of this lock panics");
+            if state.applied >= index {
+                return;
+            }
+            let new = || Waiting { since: Instant::now(), readers: Vec::new() };
+            state.waiting.entry(index).or_insert_with(new).readers.push(waiter);
+        }
+        let _ = reached.await;
     }
 
     /// The published state has every write that was acknowledged before the returned time; `None` if there is no such time yet. Also

@@ -21,6 +21,7 @@ use crate::shared::Services;
 use crate::slow::SlowLog;
 use crate::{Host, HostExtensions, HostOptions, Member, MemberInfo, Stopping, replicas};
 use quorate_base::Dice;
+use quorate_base::mutant;
 use quorate_env::net::Listener;
 use quorate_env::{Thread, fs};
 use quorate_node::catalogue::votes_after;
@@ -32,7 +33,7 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{mpsc, oneshot};
 
-/// Starts a member. Returns when its data is open and its threads run; it may have no connection to its peers yet. Call it
+/// Starts a member. Returns when its threads run and it has replayed its catalogue; it may have no connection to its peers yet. Call it
 /// from a thread that may block.
 ///
 /// # Errors
@@ -148,9 +149,21 @@ async fn run(
         patience: options.patience,
         stopping: Stopping { log: Arc::default(), apply, bulk, threads },
     });
+    let commit = restored.iter().find(|(id, _)| id.0 == 0).map_or(0, |(_, log)| log.commit);
     let core = start_core(core_plan(&member, restored, listeners, flag_peers)).await?;
     start_others(&member, core, log, log_end, directory).map_err(|error| error.to_string())?;
-    Ok(Host { member, group: catalogue })
+    Ok(replayed(Host { member, group: catalogue }, commit).await)
+}
+
+/// Waits until group 0 has applied what its log knows to be committed. An older state may lack the users, and would let everybody in.
+async fn replayed(host: Host, commit: u64) -> Host {
+    let commit = if mutant!(HOST_1104_SERVES_BEFORE_REPLAY) { 0 } else { commit };
+    tokio::select! {
+        biased;
+        () = host.group.barrier.reach(commit) => {}
+        () = host.member.services.fatal.wait() => {}
+    }
+    host
 }
 
 /// The part of a member's state that its core thread needs.

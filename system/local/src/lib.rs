@@ -18,6 +18,7 @@
 
 pub mod control;
 pub mod directory;
+mod hints;
 pub mod orphans;
 pub mod page;
 mod process;
@@ -29,4 +30,4 @@ mod supervisor;
 pub mod up;
 pub mod within;
 
-pub use directory::DATA_DIR;
+pub use hints::DATA_DIR;

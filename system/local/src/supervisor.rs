@@ -137,9 +137,9 @@ impl Supervisor {
         Some(format!(
             "{text}\n  its log: {}\n  start it again: {} node restart {}{}",
             member.log_file.display(),
-            crate::directory::invocation(),
+            crate::hints::invocation(),
             member.name,
-            crate::directory::data_dir_flag(&self.directory.path),
+            crate::hints::data_dir_flag(&self.directory.path),
         ))
     }
 
@@ -183,7 +183,7 @@ impl Supervisor {
             | (Action::Join | Action::Leave | Action::Ended, _) => unreachable!("handled above"),
             (Action::Restart, _) => return self.restart(index).await,
             (_, State::Down) => {
-                let restart = format!("{} node restart {name}", crate::directory::invocation());
+                let restart = format!("{} node restart {name}", crate::hints::invocation());
                 return Err(format!("{name} does not run: start it with `{restart}`"));
             }
             (Action::Stop, State::Running | State::Paused) => {
@@ -257,6 +257,8 @@ impl Supervisor {
         let shown = match (told, told.parse::<u64>()) {
             (_, Ok(delay)) => format!("every sync of {name} takes {delay} ms longer"),
             ("hang", Err(_)) => format!("the disk of {name} hangs"),
+            ("full", Err(_)) => format!("the disk of {name} is full"),
+            (_, Err(_)) if told.starts_with("clock ") => format!("the clock of {name} is wrong"),
             (WELL, Err(_)) => format!("the disk of {name} is well"),
             (other, Err(_)) => return Err(format!("{other:?} is no state of a disk")),
         };

@@ -1,7 +1,7 @@
 //! Starts a local cluster and runs it until a request to stop.
 
-pub use crate::directory::data_dir_flag;
-pub use crate::directory::invocation;
+pub use crate::hints::data_dir_flag;
+pub use crate::hints::invocation;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};

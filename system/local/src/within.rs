@@ -43,13 +43,27 @@ impl Within {
         redis: bool,
         flags: &[String],
     ) -> Result<Within, String> {
+        Within::start_on(None, data_dir, (nodes, spares), redis, flags)
+    }
+
+    /// Like [`Within::start`], with the first port if one is given.
+    ///
+    /// # Errors
+    /// One line: the cluster cannot be started.
+    pub fn start_on(
+        base_port: Option<u16>,
+        data_dir: &Path,
+        (nodes, spares): (u16, u16),
+        redis: bool,
+        flags: &[String],
+    ) -> Result<Within, String> {
         let mut error = String::new();
-        for _ in 0..PORT_TRIES {
+        for _ in 0..base_port.map_or(PORT_TRIES, |_| 1) {
             let options = Options {
                 nodes: Some(nodes),
                 fresh: true,
                 data_dir: data_dir.to_owned(),
-                base_port: Some(free_base_port()),
+                base_port: Some(base_port.unwrap_or_else(free_base_port)),
                 redis,
                 consul: false,
                 spares,

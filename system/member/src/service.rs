@@ -10,6 +10,7 @@ use crate::route::Route;
 use crate::space::Space;
 use crate::token::TokenOptions;
 use crate::trace;
+use quorate_base::mutant;
 use quorate_env::Background;
 use quorate_host::stats::Counter;
 use quorate_host::{Host, View};
@@ -261,7 +262,9 @@ impl Service {
     /// Returns a view that is new enough for a linearizable read that begins now.
     pub async fn linearizable(&self) -> Result<Arc<View>, Status> {
         let _span = trace::child("read index");
-        self.host.read_index().await.map_err(|failure| errors::failed(&failure))?;
+        if !mutant!(MEMBER_1122_NO_READ_INDEX) {
+            self.host.read_index().await.map_err(|failure| errors::failed(&failure))?;
+        }
         let view = self.host.view();
         let Some(last) = view.shard().intents.last().map(|intent| intent.holder.serial) else {
             return Ok(view);

@@ -4,6 +4,7 @@ use crate::errors;
 use crate::errors::short;
 use crate::service::Service;
 use http::{HeaderMap, HeaderValue, Response};
+use quorate_base::mutant;
 use quorate_causal::{Guarantees, SessionError, SessionToken};
 use quorate_host::SharedSession;
 use quorate_wire::{GUARANTEES_METADATA, SESSION_METADATA, SESSION_WAIT_METADATA};
@@ -60,7 +61,11 @@ async fn described(service: &Service, headers: &HeaderMap) -> Result<SharedSessi
     let text = |name| headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
     let mut token = SessionToken::default();
     // A client that continues several sessions sends all their tokens.
-    for value in headers.get_all(SESSION_METADATA) {
+    for value in headers
+        .get_all(SESSION_METADATA)
+        .iter()
+        .filter(|_| !mutant!(MEMBER_1127_SESSION_TOKEN_IGNORED))
+    {
         for part in String::from_utf8_lossy(value.as_bytes()).split(',') {
             part.trim().parse().and_then(|other| token.merge(&other)).map_err(refused)?;
         }
@@ -72,7 +77,8 @@ async fn described(service: &Service, headers: &HeaderMap) -> Result<SharedSessi
     let history = service.host.agreed_history_id().await;
     let history = history.map_err(|failure| errors::failed(&failure))?;
     let mut session = SharedSession::resume(history, &token, guarantees).map_err(refused)?;
-    service.host.confirm_cut(token.cut()).await.map_err(|failure| errors::failed(&failure))?;
+    let cut = if mutant!(MEMBER_1129_TOKEN_WITHOUT_CUT) { 0 } else { token.cut() };
+    service.host.confirm_cut(cut).await.map_err(|failure| errors::failed(&failure))?;
     if let Some(wait) = text(SESSION_WAIT_METADATA) {
         let wait = checked_wait(SESSION_WAIT_METADATA, &wait);
         session.wait = wait.map_err(|why| Status::invalid_argument(format!("quorate: {why}")))?;

@@ -4,6 +4,8 @@
 //! JSON, and hands all else to `quorate-faces`. [`periodic`] starts the background work of `quorate-services`, and [`metrics`] reports on all layers.
 //! [`flags`] makes the options from the flags of `quorate serve`.
 //!
+//! Simulations for the dashboard run in a child process (`laboratory.rs`), so the server knows no crate of `lab/`.
+//!
 //! Deliberately absent: any decision about data, and any state that must survive a restart.
 
 #![forbid(unsafe_code)]

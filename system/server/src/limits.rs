@@ -4,7 +4,8 @@
 //! API accepts, for example, must also fit into a log entry and into a frame between members. This test fails then.
 
 use crate::front::accept::{CONNECTION_WINDOW, DRAIN, STREAM_WINDOW};
-use crate::run::{ANSWER_PATIENCE, EXPIRE_EVERY, patience};
+use crate::periodic::EXPIRE_EVERY;
+use crate::run::{ANSWER_PATIENCE, patience};
 use quorate_faces::transport::body::MOST_DISCARDED;
 use quorate_host::{APPEND_BYTES, MAX_PENDING};
 use quorate_member::access::caller::TOKEN_PATIENCE;

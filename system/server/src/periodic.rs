@@ -2,7 +2,6 @@
 
 use crate::config::Config;
 use crate::extensions::Extensions;
-use crate::run::EXPIRE_EVERY;
 use quorate_base::{Instant, NodeId};
 use quorate_host::Host;
 use quorate_member::placement;
@@ -19,6 +18,9 @@ const PUBLISH_EVERY: Duration = Duration::from_millis(250);
 /// How often the free disk space is checked.
 const SPACE_EVERY: Duration = Duration::from_secs(2);
 
+/// How often requests that have waited too long are failed.
+pub const EXPIRE_EVERY: Duration = Duration::from_millis(200);
+
 /// The periodic work of a serving member; never returns. All parts run concurrently: raising an alarm may wait for a quorum,
 /// and `expire` ends such a wait.
 pub async fn run(
@@ -34,6 +36,9 @@ pub async fn run(
         loop {
             ticks.tick().await;
             service.host.expire();
+            if let Some(file) = &config.chaos_disk {
+                quorate_env::inject(&quorate_env::fs::read_to_string(file).unwrap_or_default());
+            }
             service.host.tokens().purge(service.tokens.ttl);
         }
     };

@@ -31,9 +31,6 @@ use tonic::service::Routes;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_health::server::{HealthReporter, HealthService};
 
-/// How often requests that have waited too long are failed.
-pub const EXPIRE_EVERY: Duration = Duration::from_millis(200);
-
 /// The least time between progress notifications, whatever was configured.
 const MIN_PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -102,16 +99,7 @@ pub async fn serve(
             return Ok(());
         }
     };
-    let start = |(options, every)| Audit::start(options, host.member_id(), every);
-    let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
-    let (tokens, route) =
-        (config.tokens.clone(), Route::new(tls_settings::forwarding(&config.edge)));
-    let service = Service::new(host.clone(), limits(&config, extensions), tokens, audit, route);
-    let service = service.map_err(cannot_start)?;
-    service.member_state(|| {
-        discovery::LocalCatalogue::new(&config.name, &extensions.discovery, &host)
-    });
-    ConsulState::of(&service).configure(&extensions.consul);
+    let service = service_of(&host, &config, extensions)?;
     quorate_services::condition::corruption::before_serving(&service, config.corruption).await;
     let (stopping, stopped) = watch::channel(false);
     let tracer = config.traces.as_ref().map(Tracer::start).transpose();
@@ -148,6 +136,24 @@ pub async fn serve(
     }
     host.shut_down().await;
     Ok(())
+}
+
+/// The handle of the default keyspace, with the state of the faces and services.
+fn service_of(
+    host: &quorate_host::Host,
+    config: &Config,
+    extensions: &Extensions,
+) -> Result<Arc<Service>, ServeError> {
+    let start = |(options, every)| Audit::start(options, host.member_id(), every);
+    let audit = config.audit.clone().map(start).transpose().map_err(ServeError::Start)?;
+    let (tokens, route) =
+        (config.tokens.clone(), Route::new(tls_settings::forwarding(&config.edge)));
+    let service = Service::new(host.clone(), limits(config, extensions), tokens, audit, route);
+    let service = service.map_err(cannot_start)?;
+    service
+        .member_state(|| discovery::LocalCatalogue::new(&config.name, &extensions.discovery, host));
+    ConsulState::of(&service).configure(&extensions.consul);
+    Ok(service)
 }
 
 fn cannot_start(error: io::Error) -> ServeError {

@@ -58,8 +58,10 @@ impl Manifests {
         }
         for (directory, manifest) in &self.members {
             findings.extend(skipped_tests(tree, directory, manifest));
+            findings.extend(self.against_the_layers(tree, directory, manifest));
             for (kind, section) in sections(manifest) {
-                let unused = section.keys().filter(|name| !is_used(tree, directory, kind, name));
+                let places = places(directory, manifest, kind);
+                let unused = section.keys().filter(|name| !is_used(tree, &places, kind, name));
                 for name in unused {
                     let path = format!("{directory}/{ROOT}");
                     let text = match kind {
@@ -78,6 +80,33 @@ impl Manifests {
             }
         }
         findings
+    }
+
+    /// The dependencies of a package on a layer that it must not know.
+    fn against_the_layers(&self, tree: &Tree, directory: &str, manifest: &Table) -> Vec<Finding> {
+        let (path, shipped) = (format!("{directory}/{ROOT}"), table(manifest, &["dependencies"]));
+        let mut used = self.packages();
+        used.retain(|(name, _)| shipped.is_some_and(|shipped| shipped.contains_key(*name)));
+        used.retain(|(_, used)| !super::layers::may_use(directory, used));
+        let finding = |(name, used)| {
+            let text =
+                format!("{directory} must not know {used}: see the layers in ARCHITECTURE.md");
+            Finding::new(&path, line_of(tree, &path, name), text)
+        };
+        used.into_iter().map(finding).collect()
+    }
+}
+
+/// The beginnings of the paths of the sources that may use a kind of dependency. A test may lie outside of its package.
+fn places(directory: &str, manifest: &Table, kind: Kind) -> Vec<String> {
+    let tests = manifest.get("test").and_then(Value::as_array).into_iter().flatten();
+    let outside = tests.filter_map(|test| {
+        test.get("path")?.as_str()?.strip_prefix("../../")?.strip_suffix("main.rs")
+    });
+    match kind {
+        Kind::Normal => vec![format!("{directory}/src/")],
+        Kind::Dev => outside.map(str::to_owned).chain([format!("{directory}/")]).collect(),
+        Kind::Build => vec![format!("{directory}/build.rs")],
     }
 }
 
@@ -129,15 +158,11 @@ fn sections(manifest: &Table) -> impl Iterator<Item = (Kind, &Table)> {
 }
 
 /// Whether the sources of a package use a dependency. Examples in comments are tests.
-fn is_used(tree: &Tree, directory: &str, kind: Kind, name: &str) -> bool {
+fn is_used(tree: &Tree, places: &[String], kind: Kind, name: &str) -> bool {
     let renamed = RENAMED.iter().find(|(package, _)| *package == name);
     let name = renamed.map_or_else(|| name.replace('-', "_"), |(_, name)| (*name).to_owned());
-    let place = match kind {
-        Kind::Normal => format!("{directory}/src/"),
-        Kind::Dev => format!("{directory}/"),
-        Kind::Build => format!("{directory}/build.rs"),
-    };
-    let mut texts = tree.files(".rs").filter(|(path, _)| path.starts_with(&place));
+    let mut texts =
+        tree.files(".rs").filter(|(path, _)| places.iter().any(|it| path.starts_with(it)));
     texts.any(|(_, text)| {
         let code = |line| if kind == Kind::Dev { line } else { split_comment(line).0 };
         text.contains(&name) && text.lines().any(|line| names_crate(code(line), &name))

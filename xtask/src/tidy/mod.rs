@@ -1,9 +1,11 @@
 //! Finds what reviewers should not have to look for: dead references, long files and functions, unused dependencies.
 //!
 //! Each check is a function from the [`Tree`] of files to its [`Finding`]s. [`references`] and [`links`] read the documents
-//! and the comments, [`lengths`] measures the code, and [`dependencies`] compares the manifests with the sources.
+//! and the comments, [`lengths`] measures the code, [`dependencies`] compares the manifests with the sources, and
+//! [`layers`] keeps their order.
 
 mod dependencies;
+mod layers;
 mod lengths;
 mod links;
 mod references;
@@ -60,6 +62,11 @@ fn check(tree: &Tree, commands: &[String]) -> Result<Vec<Finding>, Box<dyn Error
     findings.extend(links::check(tree));
     findings.extend(lengths::check(tree)?);
     findings.extend(manifests.check(tree));
+    for (_, directory) in manifests.packages() {
+        if directory.starts_with("system/") {
+            findings.extend(layers::check(tree, directory));
+        }
+    }
     findings.sort();
     findings.dedup();
     Ok(findings)

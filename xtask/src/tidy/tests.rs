@@ -140,3 +140,40 @@ fn unit_tests_that_never_run_are_found() {
     finds(&files, "system/a/src/lib.rs:6: ", "never runs");
     assert_eq!((findings(&files[..1]), findings(&files[1..])), (vec![], vec![]));
 }
+
+#[test]
+fn modules_that_need_each_other_are_found() {
+    let root = format!("{SOURCE}mod b;\nmod c;\npub use c::Third;\n");
+    let files = |c| {
+        let b = ("system/a/src/b/mod.rs", "use crate::{\n    Data, Third,\n};\n");
+        findings(&[("system/a/src/lib.rs", &root), b, ("system/a/src/c.rs", c)])
+    };
+    assert_eq!(files("use crate::Data; // not crate::b\n"), [""; 0]);
+    let found = files("fn f() {\n    crate::b::g();\n}\n");
+    assert_eq!(found.len(), 2, "{found:?}");
+    assert!(found[0].starts_with("system/a/src/b/mod.rs:2: the modules b and c"), "{found:?}");
+}
+
+#[test]
+fn a_layer_knows_only_those_below() {
+    let root = "[workspace]\nmembers = [\"system/host\", \"system/faces\"]\n";
+    let package = |name, used| {
+        format!("[package]\nname = \"{name}\"\n\n[dependencies]\n{used}.workspace = true\n")
+    };
+    let (host, faces) = (package("host", "faces"), package("faces", "host"));
+    let mut files = vec![
+        ("Cargo.toml", root),
+        ("system/host/Cargo.toml", &host),
+        ("system/host/src/lib.rs", "use faces::A;\n"),
+        ("system/faces/Cargo.toml", &faces),
+        ("system/faces/src/lib.rs", "use host::B;\n"),
+    ];
+    finds(&files, "system/host/Cargo.toml:5: ", "system/host must not know system/faces");
+    files.push((
+        "system/faces/src/c.rs",
+        "fn f() {\n    select! {\n        a = b => a,\n    }\n}\n",
+    ));
+    assert!(findings(&files)[0].contains("c.rs:2: this select chooses at random"));
+    assert!(!super::layers::may_use("system/client", "system/host"));
+    assert!(!super::layers::may_use("protocols/raft", "lab/sim"));
+}

@@ -18,7 +18,7 @@ use crate::source::Source;
 
 // The model of the store's own tests is included here, so that the expected behaviour is defined once.
 #[allow(dead_code, missing_docs)]
-#[path = "../../../../protocols/store/tests/all/common/model.rs"]
+#[path = "../../../../rules/store/tests/all/common/model.rs"]
 mod naive;
 
 use naive::Model;

@@ -5,6 +5,7 @@ use crate::keys::Keys;
 use crate::message::{Event, Message, Refusal, Write};
 use crate::slot::Slot;
 use crate::statement::{Batch, Certificate, ClientRequest, Phase, Signed, Vote, digest_of};
+use quorate_base::mutant::guards_sleep;
 use quorate_base::{Instant, Out, mutant};
 
 impl<K: Keys> Pbft<K> {
@@ -128,6 +129,8 @@ impl<K: Keys> Pbft<K> {
         for (sequence, slot) in &mut self.slots {
             let Some(digest) = slot.proposal else { continue };
             let vote = Vote { phase: Phase::Prepare, view, sequence: *sequence, digest };
+            let is_first = slot.voted.is_none_or(|it| it.view != view || it.digest == digest);
+            assert!(is_first || guards_sleep(), "a second vote for {sequence} in view {view}");
             if slot.voted.is_none() {
                 slot.voted = Some(vote);
                 let signed = Signed::new(vote, me, &self.keys);
@@ -185,6 +188,12 @@ impl<K: Keys> Pbft<K> {
             let Some(slot) = self.slots.get_mut(&sequence) else { return };
             slot.decide(self.config.members.quorum());
             let Some((proof, batch)) = slot.decision() else { return };
+            let Vote { phase, sequence: decided, .. } = proof.statement;
+            assert_eq!(
+                (phase, decided),
+                (Phase::Commit, sequence),
+                "the proof is of another decision"
+            );
             let (view, batch) = (proof.statement.view, batch.clone());
             if !self.is_active && mutant!(PBFT_528_OLD_VIEW_AGAIN) {
                 (self.view, self.is_active) = (view, true);

@@ -127,6 +127,8 @@ impl<K: Keys> Pbft<K> {
     }
 
     fn restore(&mut self, state: State, out: &mut Out<Self>) {
+        let stable = self.stable.statement.sequence;
+        assert!(state.sequence >= stable, "the restored state is older than checkpoint {stable}");
         out.write(Write::State(state.clone()));
         self.lacks_state = false;
         self.executed = state.sequence;

@@ -7,6 +7,7 @@ use crate::statement::{
     Batch, Certificate, Checkpoint, NewView, Phase, Signed, ViewChange, Vote, are_distinct,
     by_digest, digest_of,
 };
+use quorate_base::mutant::guards_sleep;
 use quorate_base::{Instant, Out, mutant};
 use std::collections::BTreeMap;
 
@@ -50,6 +51,7 @@ impl<K: Keys> Pbft<K> {
     }
 
     pub(super) fn abandon_views_below(&mut self, view: u64) {
+        assert!(view >= self.view || guards_sleep(), "the view went back to {view}");
         self.view = view;
         self.is_active = false;
         self.new_view = None;
@@ -75,6 +77,7 @@ impl<K: Keys> Pbft<K> {
 
     /// Leaves all views below `view`. After that this replica votes for nothing in them: its report would lack it.
     pub(super) fn change_view(&mut self, view: u64, out: &mut Out<Self>) {
+        assert!(view > self.view, "view {view} was left before");
         self.abandon_views_below(view);
         self.failures = self.failures.saturating_add(1);
         self.view_ticket = out.write(Write::View(view));

@@ -107,7 +107,7 @@ fn every_command_is_tried_in_every_format() {
         for below in command.get_subcommands() {
             look(format!("{path} {}", below.get_name()).trim(), below);
         }
-        let lines = include_str!("../../tests/all/safety/inputs/commands.txt").lines();
+        let lines = include_str!("../../../../tests/product/safety/inputs/commands.txt").lines();
         let mut lines = lines.map(|line| line.trim_start_matches(['~', '!', ' ']));
         assert!(lines.any(|line| line.starts_with(path)), "commands.txt has no line for {path}");
     }
@@ -119,8 +119,5 @@ fn the_help_names_every_command() {
     let help = include_str!("help.txt");
     for command in Arguments::command().get_subcommands() {
         assert!(help.contains(&format!("\n  {} ", command.get_name())), "{}", command.get_name());
-    }
-    for name in crate::local::NAMES {
-        assert!(help.contains(&format!("\n  {name} ")), "{name}");
     }
 }

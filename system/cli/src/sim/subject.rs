@@ -102,12 +102,11 @@ impl Subject {
 
 /// Runs a story from a file.
 fn story(path: &str, world: Kind) -> Result<Played, String> {
-    let Kind::Protocol(entry) = world else {
+    let entry = registry::find(world.name()).filter(|entry| entry.has_stories());
+    let entry = entry.ok_or_else(|| {
         let name = world.name();
-        return Err(format!(
-            "{path}: --world {name} has no such stories; name another protocol (see --help)"
-        ));
-    };
+        format!("{path}: --world {name} has no such stories; name another protocol (see --help)")
+    })?;
     let text = std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))?;
     let paragraphs = story_film::play(entry, &text).map_err(|error| format!("{path}: {error}"))?;
     Ok(Played { film: story_film::film(entry, &paragraphs), title: path.to_owned(), focus: None })

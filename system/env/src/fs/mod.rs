@@ -159,7 +159,7 @@ pub fn remove_directory(path: &Path) -> io::Result<()> {
 
 /// The bytes that this process may still write to the file system of a path.
 pub fn free_bytes(path: &Path) -> io::Result<u64> {
-    files().free_bytes(path)
+    files().free_bytes(path).map(crate::injected::free_bytes)
 }
 
 /// Locks a file, which is created if need be. The inner error has the id of the process that holds the lock, or "unknown".

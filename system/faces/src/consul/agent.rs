@@ -15,6 +15,7 @@ use quorate_member::audit::without_notes;
 use quorate_member::errors::not_applied;
 use quorate_member::service::Service;
 use quorate_services::discovery::LocalCatalogue;
+use quorate_services::discovery::{admit_checks, change_catalogue, join_catalogue, register_here};
 use quorate_store::touch::Right;
 use quorate_store::{Caller, Draft};
 use serde_json::{Value, json};
@@ -44,7 +45,7 @@ fn options(service: &Service) -> ConsulOptions {
 /// Makes this member a node with the service `consul`: once for each run of the process, and again after a client has deleted them.
 pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
     let register = async || {
-        quorate_services::discovery::join_catalogue(service).await?;
+        join_catalogue(service).await?;
         let ConsulOptions { node_id: id, node_meta: meta, .. } = options(service);
         let (name, address) =
             (LocalCatalogue::of(service).node_name(), LocalCatalogue::of(service).node_address());
@@ -73,9 +74,7 @@ pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
             catalogue::put_node(draft, &node)?;
             catalogue::put_instance(draft, &instance, 0)
         };
-        quorate_services::discovery::change_catalogue(service, &service.host.myself(), put)
-            .await
-            .map(drop)
+        change_catalogue(service, &service.host.myself(), put).await.map(drop)
     };
     let registered = async {
         let (mut is_done, discovery) =
@@ -214,39 +213,25 @@ impl Call<'_> {
                     registration::agent_service(Fields::of("the body", &body)?, node)?;
                 service.may_register(self.known.user(), &checks)?;
                 let replaces = self.query.flag("replace-existing-checks")?;
-                quorate_services::discovery::register_here(
-                    service,
-                    caller,
-                    instance,
-                    checks,
-                    0,
-                    replaces,
-                    |_| Ok(()),
-                )
-                .await?;
+                register_here(service, caller, instance, checks, 0, replaces, |_| Ok(())).await?;
             }
             AgentChange::RegisterCheck => {
                 let body = fields::parse(&self.body)?;
                 let check = registration::agent_check(Fields::of("the body", &body)?, node)?;
                 service.may_register(self.known.user(), std::slice::from_ref(&check))?;
-                quorate_services::discovery::admit_checks(service, std::slice::from_ref(&check))
+                admit_checks(service, std::slice::from_ref(&check)).await?;
+                change_catalogue(service, caller, |draft| catalogue::put_check(draft, &check))
                     .await?;
-                quorate_services::discovery::change_catalogue(service, caller, |draft| {
-                    catalogue::put_check(draft, &check)
-                })
-                .await?;
             }
             AgentChange::DeregisterService => {
                 let delete = |draft: &mut Draft<'_>| catalogue::delete_instance(draft, node, id);
-                if !quorate_services::discovery::change_catalogue(service, caller, delete).await?.0
-                {
+                if !change_catalogue(service, caller, delete).await?.0 {
                     return Err(no_service(id).into());
                 }
             }
             AgentChange::DeregisterCheck => {
                 let delete = |draft: &mut Draft<'_>| catalogue::delete_check(draft, node, id);
-                if !quorate_services::discovery::change_catalogue(service, caller, delete).await?.0
-                {
+                if !change_catalogue(service, caller, delete).await?.0 {
                     return Err(Error::not_found(format!(
                         "this member has no check {}",
                         quoted(id)
@@ -264,7 +249,7 @@ impl Call<'_> {
                 let reason = self.query.flag("enable")?.then(|| self.query.text("reason"));
                 let set =
                     |draft: &mut Draft<'_>| catalogue::set_maintenance(draft, node, id, reason);
-                quorate_services::discovery::change_catalogue(service, caller, set).await?;
+                change_catalogue(service, caller, set).await?;
             }
             AgentChange::Heartbeat(status) => {
                 let (status, output) = self.heartbeat(status)?;

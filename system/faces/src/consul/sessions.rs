@@ -7,6 +7,7 @@ use super::{Call, RETRY_AFTER, agent, random};
 use crate::etcd::lease::grant;
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_base::mutant;
 use quorate_consul::fields::{self, Fields};
 use quorate_consul::session::{self, Session};
 use quorate_consul::{Error, keys, quoted};
@@ -63,7 +64,7 @@ impl Call<'_> {
         let gone =
             || Error::not_found(format!("the session {} has ended or never existed", quoted(id)));
         let (session, lease) = commit(service, &caller, read).await?.0.ok_or_else(gone)?;
-        if lease != 0 {
+        if lease != 0 && !mutant!(FACES_1165_SESSION_NOT_RENEWED) {
             let renewed = service.host.ask(Ask::Renew(lease)).await;
             if renewed.map_err(|failure| errors::failed(&failure))? <= 0 {
                 return Err(gone().into());

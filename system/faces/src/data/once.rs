@@ -1,5 +1,6 @@
 //! Operation ids of writes to strong keyspaces. The replicated state recognises repeats: see [`Once`].
 
+use quorate_base::mutant;
 use quorate_host::eventual::time_of_day;
 use quorate_member::errors::unreadable;
 use quorate_member::service::Service;
@@ -20,7 +21,11 @@ pub fn new_id(service: &Service) -> Result<Option<OperationId>, Status> {
 
 /// Puts a write under the id of its request, if the request has one.
 pub fn with_id(action: Action, id: Option<OperationId>) -> Result<Action, Status> {
-    let Some(OperationId { client, sequence }) = id else { return Ok(action) };
+    let Some(OperationId { client, sequence }) =
+        id.filter(|_| !mutant!(FACES_1162_OPERATION_ID_DROPPED))
+    else {
+        return Ok(action);
+    };
     let received = time_of_day().as_micros() as u64;
     let ahead = Duration::from_micros(sequence.saturating_sub(received));
     if ahead > Once::AHEAD {

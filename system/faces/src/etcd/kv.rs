@@ -1,6 +1,7 @@
 //! `etcdserverpb.KV`: reads and writes keys.
 
 use bytes::{Bytes, BytesMut};
+use quorate_base::mutant;
 use quorate_host::View;
 use quorate_member::access::leader_watch;
 use quorate_member::budget;
@@ -28,7 +29,9 @@ pub struct KvService(pub Arc<Service>);
 
 impl KvService {
     async fn view_for(&self, serializable: bool) -> Result<Arc<View>, Status> {
-        if serializable && !self.0.host.joins_or_leaves() {
+        if (serializable || mutant!(FACES_1160_RANGE_IS_SERIALIZABLE))
+            && !self.0.host.joins_or_leaves()
+        {
             return Ok(self.0.view());
         }
         if learner::refuses(&self.0) {

@@ -15,6 +15,7 @@ use super::session::Session;
 use super::steps::{Keys as _, READS_AT_ONCE, Steps};
 use super::strong::{COPY_BETWEEN, Strong};
 use super::transaction::Transaction;
+use super::unread::Unread;
 use super::walk::Walk;
 use super::writes::{self, Told};
 use super::{MAX_ARGUMENT, Redis, told};
@@ -24,6 +25,7 @@ use quorate_host::Failure;
 use quorate_host::eventual::{KeyState, OnlyIf, Operation, Reading, Value, Waiting, time_of_day};
 use quorate_member::audit;
 use quorate_member::audit::{Audit, NamedCall};
+use quorate_member::budget::SMALL_ANSWER;
 use quorate_member::keyspace::Keyspaces;
 use quorate_member::load::measure;
 use quorate_resp::{ClientCommand, Command, Parser, Reply, ReplyMode};
@@ -103,9 +105,10 @@ impl Connection {
     async fn serve(mut self, stream: Stream) {
         let (mut reader, mut writer) = tokio::io::split(stream);
         let (mut parser, mut input) = (Parser::with_max_bulk(MAX_ARGUMENT), BytesMut::new());
-        let mut arguments = Vec::new();
+        let (mut arguments, mut unread) = (Vec::new(), Unread::default());
         loop {
-            let needs_more = self.run_all(&mut parser, &mut input, &mut arguments).await;
+            let needs_more = unread.covers(self.output.len())
+                && self.run_all(&mut parser, &mut input, &mut arguments).await;
             if self.session.is_closing() {
                 // The client may have gone.
                 let _ = writer.write_all_buf(&mut self.output).await;
@@ -113,8 +116,14 @@ impl Connection {
                 return;
             }
             input.reserve(READ_BUFFER);
+            let (budget, length) = (&self.redis.service.budget, self.output.len());
             tokio::select! {
                 biased;
+                goes_on = unread.grow(budget, length), if length as u64 > SMALL_ANSWER => {
+                    if !goes_on {
+                        return;
+                    }
+                }
                 written = writer.write_buf(&mut self.output), if !self.output.is_empty() => {
                     if written.is_err() {
                         return;

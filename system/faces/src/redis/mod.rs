@@ -31,6 +31,7 @@ mod steps;
 pub mod strong;
 mod token;
 mod transaction;
+mod unread;
 mod walk;
 mod writes;
 

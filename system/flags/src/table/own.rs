@@ -214,8 +214,8 @@ pub const FLAGS: &[Flag] = &[
         "chaos-disk",
         "",
         Path,
-        "For experiments: a file that says how late every sync is (milliseconds, hang, or ok); `quorate up` sets it, \
-         and only a member that it started takes it.",
+        "For experiments: a file that says how late every sync is (milliseconds, hang, or ok), or that the disk is full or \
+         the clock wrong; `quorate up` sets it, and only a member that it started takes it.",
     ),
     works(
         "dashboard",

@@ -23,7 +23,7 @@ use quorate_eventual::{Ask, Limit, Question, Request, Told, read};
 use quorate_node::GroupId;
 use quorate_quorum::HybridStamp;
 use quorate_ring::{Owners, hashed};
-use quorate_store::{KeyspaceKind, PARTITION_LEVEL};
+use quorate_store::PARTITION_LEVEL;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::oneshot;
@@ -63,7 +63,7 @@ impl Host {
         let replicas = self.member.services.replicas.clone();
         let catalogue = self.catalogue();
         let keyspace = catalogue.keyspaces().get(group.0).filter(|it| it.kind.is_leaderless())?;
-        let is_causal = keyspace.kind == KeyspaceKind::Causal;
+        let is_causal = keyspace.kind.keeps_causal_order();
         let level = if keyspace.assigned.is_some() { PARTITION_LEVEL } else { self.level() };
         // The number of replicas may change while a request runs, so the replicas compute a majority themselves.
         let quorum = |setting, size| {

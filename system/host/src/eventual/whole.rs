@@ -4,6 +4,7 @@ use super::{Eventual, Operation, Usage, Value, unreadable};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
 use quorate_base::NodeId;
+use quorate_base::mutant;
 use quorate_eventual::{Ask, Page, Status, Told, entry_value, export};
 use quorate_ring::{Layout, Owners, Phase, partition};
 use quorate_store::PARTITION_LEVEL;
@@ -157,10 +158,12 @@ impl Eventual {
                     _ => cursor.silent.push(member),
                 }
             }
+            pages.truncate(if mutant!(HOST_1105_BACKUP_OF_ONE_REPLICA) { 1 } else { usize::MAX });
             let copies = layout.current.copies();
             let is_majority = is_serial || self.quorums.1 == Owners::MAJORITY;
             let written = if is_majority { copies / 2 + 1 } else { self.quorums.1.min(copies) };
-            let is_enough = pages.len() >= (copies + 1 - written).min(owners.serving().count());
+            let is_enough = pages.len() >= (copies + 1 - written).min(owners.serving().count())
+                || mutant!(HOST_1105_BACKUP_OF_ONE_REPLICA);
             // Another cut is better than a gap, if a replica has only lost its state at this one.
             let is_accepted = gaps.is_some() && !pages.is_empty() && !lacks_pin;
             match self.layout().epoch == layout.epoch {

@@ -8,7 +8,7 @@ use super::Source;
 use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described, whole_name};
 use crate::options::MemberInfo;
 use quorate_node::placement::Placement;
-use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceKind, MemberPlace, checksum};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, MemberPlace, checksum};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::path::Path;
 
@@ -98,7 +98,7 @@ impl Plan {
             let backup = file.backup(saved).map_err(say)?;
             if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
                 let keyspace = described(&saved.info)?;
-                if keyspace.kind != KeyspaceKind::Strong || keyspace.is_sharded() {
+                if keyspace.kind.is_leaderless() || keyspace.is_sharded() {
                     return Err(format!(
                         "keyspace {:?} is {}, and the default keyspace is strong and has no shards: restore it without --as-default",
                         saved.info.name,

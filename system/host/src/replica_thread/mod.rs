@@ -17,7 +17,7 @@ use quorate_quorum::Config;
 use quorate_quorum::Usage;
 use quorate_storage::Record;
 use quorate_storage::engine::{Generations, RowCache};
-use quorate_store::{CUT_LEVEL, Engine, Keyspace, KeyspaceKind, Keyspaces};
+use quorate_store::{CUT_LEVEL, Engine, Keyspace, Keyspaces};
 use quorate_wire::hello::Purpose;
 use quorate_wire::peer::put_framed;
 use std::collections::{BTreeMap, BTreeSet};
@@ -249,7 +249,7 @@ impl Worker {
             let keyspace = self.catalogue.get(id.0).filter(|it| it.kind.is_leaderless())?.clone();
             let (me, run) = (self.thread.member.id, NodeId(self.thread.dice.next_u64()));
             let node = Node::new(me, run, self.origins.0, keyspace.layout());
-            let is_causal = keyspace.kind == KeyspaceKind::Causal;
+            let is_causal = keyspace.kind.keeps_causal_order();
             let turn = Turn::new(if is_causal { node.of_causal_keyspace(id.0) } else { node });
             let group = self.services().replicas.group(&keyspace);
             self.running.insert(id, Running { group, turn, clients: BTreeMap::new(), files: None });

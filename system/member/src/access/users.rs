@@ -13,6 +13,7 @@ use crate::errors;
 use crate::errors::not_applied;
 use crate::service::Service;
 use crate::token::TokenKind;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_host::{GroupId, View};
 use quorate_store::touch::{self, Touch};
@@ -61,7 +62,11 @@ impl Service {
     /// Whether these users and roles are new enough for other keyspaces. A cluster without users needs no
     /// confirmation.
     fn is_confirmed(&self, users: &Auth) -> bool {
-        let most = self.limits.users_max_age;
+        let most = if mutant!(MEMBER_1125_OLD_USERS_COUNT) {
+            Duration::ZERO
+        } else {
+            self.limits.users_max_age
+        };
         most.is_zero() || is_unused(users) || self.confirmed.age().is_some_and(|age| age < most)
     }
 
@@ -98,7 +103,7 @@ impl Service {
     pub async fn check_write(&self, caller: &Caller, action: &Action) -> Result<(), Status> {
         let keyspace = self.host.keyspace_id();
         let mut view = self.view();
-        if !self.confirmed_users(&view)?.enabled() {
+        if !self.confirmed_users(&view)?.enabled() || mutant!(MEMBER_1126_LOG_JUDGES_ALL_WRITES) {
             return Ok(());
         }
         if keyspace == 0 {

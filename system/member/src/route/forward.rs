@@ -14,6 +14,7 @@ use crate::known::Known;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use http_body::Frame;
+use quorate_base::mutant;
 use quorate_host::Host;
 use quorate_store::Keyspace;
 use quorate_wire::failure;
@@ -188,7 +189,9 @@ impl tower::Service<Request<Body>> for Keeper {
                 let why = causes().last().unwrap_or(outer);
                 let text = format!("quorate: {url} did not answer this member: {why}: {advice}");
                 let status = Status::unavailable(text);
-                match causes().any(|error| error.is::<ConnectError>()) {
+                match causes().any(|error| error.is::<ConnectError>())
+                    || mutant!(MEMBER_1121_SENT_CALL_IS_NOT_APPLIED)
+                {
                     // Without a connection, nothing was sent.
                     true => failure::attach(&status, &failure::of_code(&status, true)).into_http(),
                     false => status.into_http(),

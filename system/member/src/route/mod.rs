@@ -10,6 +10,7 @@ mod link;
 
 use bytes::Bytes;
 use quorate_base::NodeId;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_host::CallError;
 use quorate_host::Host;
@@ -58,7 +59,7 @@ impl Route {
 
     /// Sorts members so that the one most likely to answer comes first. Members that are equally likely keep their order.
     pub fn sort(&self, host: &Host, members: &mut [u64]) {
-        if members.len() < 2 {
+        if members.len() < 2 || mutant!(MEMBER_1120_ROUTE_LEARNS_NOTHING) {
             return;
         }
         let (avoided, connected) = (host.avoided(), host.status().connected_peers);

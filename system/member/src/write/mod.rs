@@ -5,6 +5,7 @@ pub mod transact;
 
 use crate::service::{LOCK_PATIENCE, MAX_APPLY_LAG, Service, await_release};
 use crate::{audit, errors, trace};
+use quorate_base::mutant;
 use quorate_store::proposal::Effect;
 use quorate_store::shard::ShardError;
 use quorate_store::{Action, AlarmKind, Caller, Outcome, StoreError, Txn, TxnOp, User};
@@ -70,6 +71,9 @@ impl Service {
                     span.attribute("quorate.revision", trace::Value::Number(outcome.revision));
                 }
                 Ok(outcome)
+            }
+            Err(failure) if mutant!(MEMBER_1128_UNKNOWN_IS_NOT_APPLIED) => {
+                Err(errors::not_applied(errors::failed(&failure)))
             }
             Err(failure) => Err(errors::failed(&failure)),
         }

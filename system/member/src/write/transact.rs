@@ -3,6 +3,7 @@
 use crate::errors::not_applied;
 use crate::errors::{canceled, invalid, mismatch, settled};
 use crate::service::Service;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_host::View;
 use quorate_store::{Action, Answer, Caller, Draft, Txn, validate};
@@ -75,7 +76,8 @@ impl Service {
         let attempt = || async move {
             let view = self.linearizable().await.map_err(not_applied)?;
             let Drafted { result, is_deletion, txn } = attempt(view.clone()).await?;
-            let Some(txn) = txn else { return Ok(Some((result, view.revision()))) };
+            let Some(mut txn) = txn else { return Ok(Some((result, view.revision()))) };
+            txn.compares.retain(|_| !mutant!(MEMBER_1124_READS_NOT_COMPARED));
             validate::check_txn(&txn, usize::MAX).map_err(|error| invalid(&error))?;
             Ok(self
                 .commit(caller.clone(), txn, is_deletion)
@@ -98,7 +100,9 @@ impl Service {
             false => self.write(caller, Action::Txn(txn)).await?,
         };
         match settled(outcome)? {
-            (Answer::Txn { succeeded, .. }, revision) => Ok(succeeded.then_some(revision)),
+            (Answer::Txn { succeeded, .. }, revision) => {
+                Ok((succeeded || mutant!(MEMBER_1123_CONFLICT_IS_SUCCESS)).then_some(revision))
+            }
             (other, _) => Err(mismatch(&other)),
         }
     }

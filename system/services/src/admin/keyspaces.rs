@@ -17,8 +17,7 @@ use quorate_member::route::forward::Keeper;
 use quorate_member::service::Service;
 use quorate_node::placement::Placement;
 use quorate_store::{
-    DEFAULT_KEYSPACE, Keyspace, KeyspaceChange, KeyspaceKind, KeyspaceSettingsChange,
-    PARTITION_LEVEL, StoreError,
+    DEFAULT_KEYSPACE, Keyspace, KeyspaceChange, KeyspaceSettingsChange, PARTITION_LEVEL, StoreError,
 };
 use quorate_wire::native::v1 as pb;
 use quorate_wire::native::v1::keyspace_client::KeyspaceClient;
@@ -311,7 +310,7 @@ impl Rpcs for KeyspaceService {
         leader_watch::check(&self.service, request.metadata())?;
         let name = request.get_ref().name.clone();
         let keyspace = self.find(&*self.service.linearizable().await?, &name)?;
-        if keyspace.kind == KeyspaceKind::Strong {
+        if !keyspace.kind.is_leaderless() {
             return Err(Status::failed_precondition(format!(
                 "quorate: keyspace {name:?} is strong: its members agree on every write"
             )));

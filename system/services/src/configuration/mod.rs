@@ -6,6 +6,7 @@ mod convert;
 mod watch;
 
 use convert::Refusal;
+use quorate_base::mutant;
 use quorate_config::{Action, App, Error};
 use quorate_host::View;
 use quorate_member::access::leader_watch;
@@ -45,7 +46,11 @@ impl ConfigService {
     /// Returns the newest state, if the caller may read the app.
     async fn readable<T>(&self, request: &Request<T>, app: &str) -> Result<Arc<View>, Status> {
         leader_watch::check(&self.0, request.metadata())?;
-        let view = self.0.linearizable().await?;
+        let view = if mutant!(SERVICES_1141_STALE_CONFIGURATION) {
+            self.0.view()
+        } else {
+            self.0.linearizable().await?
+        };
         self.0.may_read(&Known::of(request), &view, (&records_of(app)).into())?;
         Ok(view)
     }

@@ -1,6 +1,7 @@
 //! `Config/Watch`: sends the newest values of an app whenever they change for one instance.
 
 use super::{convert, read_at, records_of};
+use quorate_base::mutant;
 use quorate_config::{Entry, Snapshot};
 use quorate_env::RandomHasher;
 use quorate_host::View;
@@ -77,7 +78,7 @@ async fn send_changes(
                 snapshot.entries.iter_mut().filter(|_| !reveal).for_each(Entry::mask);
                 slot.send(Ok(ConfigGetResponse { history, ..convert::snapshot(snapshot) }));
             }
-            view.revision()
+            view.revision() + i64::from(mutant!(SERVICES_1142_WATCH_MISSES_A_CHANGE))
         };
         let head = KeyRange::single(quorate_config::head_key(app));
         Follow::after(service, [head], revision).next().await?;

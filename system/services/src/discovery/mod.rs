@@ -17,6 +17,7 @@ pub use checks::{admit_checks, heartbeat, register_here};
 pub use members::join_catalogue;
 
 use quorate_base::Instant;
+use quorate_base::mutant;
 use quorate_discovery::{Error, Index, Monitor, Outcome, Policy, Topic};
 use quorate_host::Host;
 use quorate_host::stats::Counter;
@@ -206,6 +207,9 @@ pub fn refused(error: Error) -> Status {
 
 /// Waits until the index has every change that was acknowledged before this call.
 pub async fn sync_catalogue(service: &Service) -> Result<(), Status> {
+    if mutant!(SERVICES_1140_STALE_CATALOGUE) {
+        return Ok(());
+    }
     let revision = service.linearizable().await.map_err(not_applied)?.revision();
     LocalCatalogue::of(service).reach(revision).await.map_err(not_applied)
 }

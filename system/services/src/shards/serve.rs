@@ -3,6 +3,7 @@
 use super::locked;
 use crate::shards::ShardState;
 use quorate_base::NodeId;
+use quorate_base::mutant;
 use quorate_host::{Failure, GroupId, Host, View};
 use quorate_member::quota::Quota;
 use quorate_member::service::await_release;
@@ -55,6 +56,7 @@ pub(super) async fn call(service: &Arc<Service>, host: &Host, call: Call) -> Res
         }
         match call {
             Call::Step(step) => propose(service, host, step).await,
+            Call::Query(query) if mutant!(SERVICES_1143_STALE_SHARD) => ask(service, host, &query),
             Call::Query(query) => {
                 host.read_index().await.map_err(|failure| lost(host, &failure))?;
                 ask(service, host, &query)

@@ -6,6 +6,7 @@
 use super::convert::refused;
 use super::{now_ms, retention_ms};
 use crate::streams::OpenStreams;
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_env::Spawner;
 use quorate_host::{GroupId, MAX_PENDING};
@@ -214,7 +215,8 @@ async fn commit(jobs: &[Job]) -> Result<Results, Status> {
         }
         let Some(txn) = txn else { return Ok(Some(results)) };
         let caller = Caller { fences: fences.clone(), ..service.host.myself() };
-        Ok(service.commit(caller, txn, removes).await?.map(|_| results))
+        let is_committed = service.commit(caller, txn, removes).await?.is_some();
+        Ok((is_committed || mutant!(SERVICES_1145_APPEND_AFTER_LOST_RACE)).then_some(results))
     };
     until_committed(*since, PATIENCE, attempt).await
 }

@@ -4,6 +4,7 @@
 
 use super::access::selected;
 use super::convert::{self, refused};
+use quorate_base::mutant;
 use quorate_env::Instant;
 use quorate_host::View;
 use quorate_member::access::leader_watch;
@@ -60,7 +61,9 @@ pub async fn open(
         return Ok(Box::pin(tokio_stream::once(Err(convert::other_history(subscription.history)))));
     }
     let log = Log::recover(&view).map_err(refused)?;
-    subscription.read.after = after.unwrap_or(log.head());
+    subscription.read.after = after
+        .filter(|after| *after == 0 || !mutant!(SERVICES_1144_SUBSCRIPTION_RESUMES_AT_THE_END))
+        .unwrap_or(log.head());
     log.check_position(subscription.read.after).map_err(refused)?;
     let (sender, receiver) = mpsc::channel(1);
     quorate_env::spawn(subscription.send_to(sender));

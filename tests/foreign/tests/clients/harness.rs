@@ -1,10 +1,10 @@
 //! Three servers on loopback, shared by most tests or owned by the one that kills.
 
-#[path = "../../../../system/cli/tests/all/support/process.rs"]
+#[path = "../../../product/support/process.rs"]
 #[allow(dead_code, reason = "shared with the tests of faults, which also pause")]
 mod process;
 
-#[path = "../../../../system/cli/tests/all/support/ports.rs"]
+#[path = "../../../product/support/ports.rs"]
 pub mod ports;
 
 use std::io::{BufRead, BufReader, Write};

@@ -86,7 +86,7 @@ impl Open {
 
     /// True for a causal keyspace.
     pub fn is_causal(&self) -> bool {
-        self.kind == KeyspaceKind::Causal
+        self.kind.keeps_causal_order()
     }
 
     /// The service for a call with this session.

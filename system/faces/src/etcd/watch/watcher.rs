@@ -1,6 +1,7 @@
 //! One watcher: what it asked for, and how its answers look.
 
 use bytes::Bytes;
+use quorate_base::mutant;
 use quorate_host::EncodedEvent;
 use quorate_member::errors;
 use quorate_store::{Cursor, Delivery, KeyRange, Watch};
@@ -106,8 +107,10 @@ impl Watcher {
             no_delete: filtered(FilterType::Nodelete),
             prev_kv: request.prev_kv,
         };
+        let skipped =
+            i64::from(mutant!(FACES_1161_WATCH_STARTS_LATE) && request.start_revision > 0);
         Ok(Watcher {
-            cursor: Cursor::new(watch, request.start_revision, current),
+            cursor: Cursor::new(watch, request.start_revision + skipped, current),
             start: request.start_revision,
             told: if request.start_revision == 0 { current } else { request.start_revision - 1 },
             id,

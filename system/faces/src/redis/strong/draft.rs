@@ -5,6 +5,7 @@ use crate::redis::plan::Plan;
 use crate::redis::steps::{Ended, Keys};
 use crate::redis::{reads, writes};
 use bytes::Bytes;
+use quorate_base::mutant;
 use quorate_eventual::{HybridStamp, NodeId};
 use quorate_host::eventual::{Answer, ExpireIf, Expiry, KeyState, Operation, Value, time_of_day};
 use quorate_host::{Ask, View};
@@ -225,7 +226,9 @@ impl Draft {
             let (range, target) =
                 (KeyRange::single(key.clone()), CompareTarget::Mod(found.mod_revision));
             let result = CompareResult::Equal;
-            txn.compares.push(Compare { range: range.clone(), result, target });
+            if !mutant!(FACES_1163_REDIS_READS_NOT_COMPARED) {
+                txn.compares.push(Compare { range: range.clone(), result, target });
+            }
             if !is_written {
                 continue;
             }

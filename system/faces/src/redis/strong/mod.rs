@@ -27,6 +27,7 @@ use super::rights::Rights;
 use super::steps::Steps;
 use bytes::{Bytes, BytesMut};
 use draft::Draft;
+use quorate_base::mutant;
 use quorate_host::View;
 use quorate_member::errors::not_applied;
 use quorate_member::known::Known;
@@ -140,7 +141,10 @@ impl<'a> Job<'a> {
 
     /// Runs the transaction once. `None` if another write came between the read and the commit.
     async fn attempt(&self) -> Result<Option<RedisExecuteResponse>, Status> {
-        let view = self.service.linearizable().await.map_err(not_applied)?;
+        let view = match mutant!(FACES_1164_REDIS_WITHOUT_READ_INDEX) {
+            true => self.service.view(),
+            false => self.service.linearizable().await.map_err(not_applied)?,
+        };
         let rights = self.check_rights(&view).map_err(not_applied)?;
         // A plan turns a time to live into a time of day, so each attempt makes new plans.
         let plans = plans(self.request)?;
