@@ -1,11 +1,14 @@
 //! The members of a world. Each has a supervisor that starts it again, and the workload sees them as its cluster.
 
 use crate::availability::{self, Health};
+use crate::files::Disks;
 use crate::machine::{Computer, Process, Surroundings};
 use crate::nemesis::Nemesis;
 use crate::network::PEER_PORT;
 use quorate_client::etcd::etcdserverpb::alarm_request::AlarmAction;
-use quorate_client::etcd::etcdserverpb::{AlarmRequest, AlarmType};
+use quorate_client::etcd::etcdserverpb::{
+    AlarmRequest, AlarmType, MemberAddRequest, MemberListRequest, MemberRemoveRequest,
+};
 use quorate_env::fs::{File, Open};
 use quorate_host::backup::ClusterWriter;
 use quorate_host::offline::{NewMember, restore_member};
@@ -30,6 +33,15 @@ const RESTART: Duration = Duration::from_millis(100);
 /// The computers of a cluster that is restored from a backup.
 const RESTORED: RangeInclusive<u64> = 11..=13;
 
+/// What a member may lose.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Loss {
+    /// It starts from an older copy of its directory. Consensus does not survive that in general.
+    OlderCopy,
+    /// Its disk, so that an operator replaces it with a new member.
+    Disk,
+}
+
 /// A computer with the member that it runs.
 pub struct Node {
     pub computer: Arc<Computer>,
@@ -41,12 +53,15 @@ pub struct Node {
     /// True if a fault of the disk may stop the process.
     pub may_fail: Cell<bool>,
     pub health: Health,
+    /// The options of its next process, if they change.
+    pub next_options: Cell<Option<(Config, Extensions)>>,
 }
 
 pub struct Cluster {
     pub world: Arc<Surroundings>,
     pub plan: Plan,
     pub nodes: Vec<Rc<Node>>,
+    pub loss: Option<Loss>,
     lives: Arc<Lives>,
 }
 
@@ -65,11 +80,23 @@ impl Node {
         let computer = Computer::new(world, node);
         let (process, stop, holds, may_fail, health) =
             (computer.boot().into(), Default::default(), 0.into(), false.into(), Health::default());
-        Rc::new(Node { computer, process, stop, holds, may_fail, health })
+        Rc::new(Node {
+            computer,
+            process,
+            stop,
+            holds,
+            may_fail,
+            health,
+            next_options: Cell::default(),
+        })
     }
 
     /// Runs one process of the member after the other.
-    async fn supervise(self: Rc<Self>, options: (Config, Extensions), lives: Option<Arc<Lives>>) {
+    async fn supervise(
+        self: Rc<Self>,
+        mut options: (Config, Extensions),
+        lives: Option<Arc<Lives>>,
+    ) {
         let turn = || lives.iter().for_each(|lives| lives.turn(self.computer.node as usize - 1));
         loop {
             let process = self.process.borrow().clone();
@@ -83,6 +110,7 @@ impl Node {
             }
             self.process.replace(self.computer.boot());
             self.stop.take();
+            options = self.next_options.take().unwrap_or(options);
             process.world().recorder.note(self.computer.node, What::Restart);
             turn();
         }
@@ -109,9 +137,9 @@ impl Node {
 }
 
 impl Cluster {
-    pub fn new(world: Arc<Surroundings>, plan: Plan) -> Cluster {
+    pub fn new(world: Arc<Surroundings>, plan: Plan, loss: Option<Loss>) -> Cluster {
         let nodes = (1..=plan.nodes).map(|node| Node::new(&world, node)).collect();
-        Cluster { lives: Arc::new(Lives::new(plan.nodes as usize)), world, plan, nodes }
+        Cluster { lives: Arc::new(Lives::new(plan.nodes as usize)), world, plan, nodes, loss }
     }
 
     /// The options of a member, by the flags of `quorate serve`.
@@ -119,7 +147,7 @@ impl Cluster {
         &self,
         node: u64,
         all: RangeInclusive<u64>,
-        serves_consul: bool,
+        more: Option<String>,
     ) -> (Config, Extensions) {
         let (member, peer_url) = (addresses(node), |node| url("http", node, PEER_PORT));
         let initial: Vec<String> = all.map(|node| format!("n{node}={}", peer_url(node))).collect();
@@ -136,12 +164,7 @@ impl Cluster {
             format!("--snapshot-catchup-entries={}", self.plan.catchup),
             "--bcrypt-cost=4".to_owned(),
         ];
-        flags.extend(
-            member
-                .consul
-                .filter(|_| serves_consul)
-                .map(|url| format!("--listen-consul-urls={url}")),
-        );
+        flags.extend(more);
         let (mut config, mut extensions) =
             quorate_server::flags::parse(&flags).expect("the flags are valid");
         config.client_threads = 1 + self.plan.burst as usize % 2;
@@ -153,8 +176,10 @@ impl Cluster {
     /// Starts the members, runs a workload, and returns the first complaint of its judges.
     pub async fn test(&self, workload: Workload) -> Option<Violation> {
         for node in &self.nodes {
-            let options =
-                self.options(node.computer.node, 1..=self.plan.nodes, workload == Workload::Consul);
+            let consul =
+                addresses(node.computer.node).consul.filter(|_| workload == Workload::Consul);
+            let consul = consul.map(|url| format!("--listen-consul-urls={url}"));
+            let options = self.options(node.computer.node, 1..=self.plan.nodes, consul);
             quorate_env::spawn_local(node.clone().supervise(options, Some(self.lives.clone())));
         }
         let members: Vec<Member> = (1..=self.plan.nodes).map(addresses).collect();
@@ -182,6 +207,41 @@ impl Cluster {
                 None
             }
         })
+    }
+
+    /// Removes a dead member, adds its successor, and empties its disk. Returns false if the cluster refuses the removal.
+    pub async fn replace(
+        &self,
+        Node { computer, next_options, .. }: &Node,
+    ) -> Result<bool, String> {
+        let (node, all) = (computer.node, 1..=self.plan.nodes);
+        let others = all.clone().filter(|other| *other != node);
+        let client =
+            connect(&others.map(|it| url("http", it, 2379)).collect::<Vec<_>>(), PATIENCE)?;
+        let peer_ur_ls = vec![url("http", node, PEER_PORT)];
+        let find = async || {
+            let list = async || client.member_list(MemberListRequest { linearizable: true }).await;
+            let members = retry("the list of members", list).await?.members;
+            Ok::<_, String>(members.iter().find(|it| it.peer_ur_ls == peer_ur_ls).map(|it| it.id))
+        };
+        while let Some(id) = find().await? {
+            match client.member_remove(MemberRemoveRequest { id }).await {
+                Err(error) if error.code() == Some(quorate_client::Code::FailedPrecondition) => {
+                    return Ok(false);
+                }
+                Ok(_) | Err(_) => sleep(RESTART).await,
+            }
+        }
+        while find().await?.is_none() {
+            let request = MemberAddRequest { peer_ur_ls: peer_ur_ls.clone(), is_learner: false };
+            // The list shows whether it was applied.
+            let _ = client.member_add(request).await;
+            sleep(RESTART).await;
+        }
+        computer.disks.put_back(Disks::new(node).copy());
+        let joins = "--initial-cluster-state=existing".to_owned();
+        next_options.set(Some(self.options(node, all, Some(joins))));
+        Ok(true)
     }
 
     /// Ends the alarms of disks that were full, as an operator would.
@@ -244,7 +304,7 @@ impl Cluster {
 
     /// Writes the backup to a file of a new computer, and restores its member from the file.
     fn restore_member(&self, node: u64, backup: &Backup) -> Result<(), Box<dyn std::error::Error>> {
-        let (node, options) = (Node::new(&self.world, node), self.options(node, RESTORED, false));
+        let (node, options) = (Node::new(&self.world, node), self.options(node, RESTORED, None));
         let Config { data_dir, name, initial_cluster_token: cluster_token, .. } = options.0.clone();
         let (members, thread) = (options.0.members(), node.process.borrow().thread());
         quorate_env::enter(thread, || {

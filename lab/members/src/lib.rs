@@ -33,7 +33,7 @@ mod nemesis;
 mod network;
 mod recorder;
 
-use cluster::Cluster;
+use cluster::{Cluster, Loss};
 use machine::{Computer, Surroundings};
 use quorate_base::Instant;
 use quorate_base::mutant::Mutant;
@@ -56,29 +56,29 @@ pub struct World {
     pub entry: Entry,
     /// The workloads, among which the seeds take turns.
     workloads: &'static [Workload],
-    /// Whether members may start from an older copy of their directories. Consensus does not survive that in general.
-    forgets: bool,
+    /// What may happen to the directory of a member.
+    loss: Option<Loss>,
 }
 
-const fn world(name: &'static str, workloads: &'static [Workload], forgets: bool) -> World {
-    World { entry: Entry { name, folder: "", nodes: 7, mutants: 0..0 }, workloads, forgets }
+const fn world(name: &'static str, workloads: &'static [Workload], loss: Option<Loss>) -> World {
+    World { entry: Entry { name, folder: "", nodes: 7, mutants: 0..0 }, workloads, loss }
 }
 
 /// All worlds.
 pub static WORLDS: [World; 13] = [
-    world("whole-strong", &[Workload::Default, Workload::Strong], false),
-    world("whole-moves", &[Workload::Moves], false),
-    world("whole-shards", &[Workload::Shards(2)], false),
-    world("whole-backups", &[Workload::Backups], false),
-    world("whole-eventual", &[Workload::Eventual], true),
-    world("whole-serial", &[Workload::Serial], false),
-    world("whole-causal", &[Workload::Causal], true),
-    world("whole-streams", &[Workload::Streams], false),
-    world("whole-discovery", &[Workload::Discovery], false),
-    world("whole-configuration", &[Workload::Configuration], false),
-    world("whole-redis", &[Workload::Redis], false),
-    world("whole-consul", &[Workload::Consul], false),
-    world("whole-rights", &[Workload::Rights], false),
+    world("whole-strong", &[Workload::Default, Workload::Strong], None),
+    world("whole-moves", &[Workload::Moves], Some(Loss::Disk)),
+    world("whole-shards", &[Workload::Shards(2)], None),
+    world("whole-backups", &[Workload::Backups], None),
+    world("whole-eventual", &[Workload::Eventual], Some(Loss::OlderCopy)),
+    world("whole-serial", &[Workload::Serial], None),
+    world("whole-causal", &[Workload::Causal], Some(Loss::OlderCopy)),
+    world("whole-streams", &[Workload::Streams], None),
+    world("whole-discovery", &[Workload::Discovery], None),
+    world("whole-configuration", &[Workload::Configuration], None),
+    world("whole-redis", &[Workload::Redis], None),
+    world("whole-consul", &[Workload::Consul], None),
+    world("whole-rights", &[Workload::Rights], None),
 ];
 
 /// The world with this name.
@@ -118,7 +118,7 @@ pub struct Run {
 impl World {
     /// The plan of a seed.
     pub fn plan(&self, seed: u64, nodes: u64) -> Plan {
-        nemesis::plan(seed, nodes, self.forgets)
+        nemesis::plan(seed, nodes, self.loss.is_some())
     }
 
     /// Runs a plan. Equal plans give equal runs.
@@ -133,7 +133,7 @@ impl World {
             let world = Surroundings::new(plan, keeps_events);
             let _logs = tracing::subscriber::set_default(recorder::Logs(world.recorder.clone()));
             let (cluster, recorder) =
-                (Cluster::new(world.clone(), plan.clone()), world.recorder.clone());
+                (Cluster::new(world.clone(), plan.clone(), self.loss), world.recorder.clone());
             let limit = plan.chaos + TIME_LIMIT;
             let test = async move {
                 let violation = tokio::time::timeout(limit, cluster.test(workload)).await;

@@ -11,16 +11,17 @@
 //! | eio | one operation of the disk fails |
 //! | full | the disk has 10 MiB left, or nothing |
 //! | clock jump | the time of day is wrong by seconds or hours, until the fault is over |
-//! | wipe | the member starts from a copy of its directory that is as old as the fault is long |
+//! | wipe | the member starts from a copy of its directory that is as old as the fault is long, or a new member replaces it |
 //!
 //! A third of the seeds have a single fault that lasts up to minutes, which is when availability is judged.
 
 use crate::availability::LIMIT;
-use crate::cluster::{Cluster, Node};
+use crate::cluster::{Cluster, Loss, Node};
 use futures_util::future::join_all;
 use quorate_base::{Dice, NodeId};
 use quorate_env::Instant;
 use quorate_sim::faults::{Fault, Strike, Target};
+use quorate_sim::oracles::Violation;
 use quorate_sim::swarm::{Plan, Sabotage};
 use quorate_sim::trace::{ClockFault, DiskFault, What};
 use quorate_workloads::Injected;
@@ -116,7 +117,11 @@ impl Nemesis<'_> {
         sleep_until(begun + strike.at).await;
         let mut dice = self.cluster.world.dice(u64::MAX, Instant::now());
         if let Fault::Wipe { target } = strike.fault {
-            return self.forget(self.resolve(target, &mut dice), strike.lasts).await;
+            let node = self.resolve(target, &mut dice);
+            return match self.cluster.loss {
+                Some(Loss::Disk) => self.replace(node).await,
+                _ => self.forget(node, strike.lasts).await,
+            };
         }
         let _shared = self.alone.read().await;
         let over = sleep_until(self.end.min(Instant::now() + strike.lasts));
@@ -296,6 +301,22 @@ impl Nemesis<'_> {
         step(micros);
         over.await;
         step(-micros);
+    }
+
+    async fn replace(&self, node: &Node) {
+        let _alone = self.alone.write().await;
+        // The keyspaces of the member lack a replica until they have moved.
+        let _impaired = node.health.impair();
+        sleep(QUIET).await;
+        self.hold(&[node], Some(false), async {
+            match self.cluster.replace(node).await {
+                Ok(true) => self.note(node, "replaced members", What::Disk(DiskFault::Wiped)),
+                Ok(false) => self.note(node, "refused removals", What::Note),
+                Err(why) => self.cluster.world.recorder.fail(Violation::new("liveness", why)),
+            }
+        })
+        .await;
+        sleep(2 * QUIET).await;
     }
 
     async fn forget(&self, node: &Node, age: Duration) {

@@ -96,12 +96,12 @@ impl Router {
     async fn serve(&self, target: Target, request: Request<Body>) -> Response<Body> {
         let limit = self.keyspaces.default.limits.max_message_bytes();
         let answering = match target {
-            Target::Strong(Replica::Here(service)) => {
+            Target::Replica(Replica::Here(service)) => {
                 let answered =
                     service.while_open(services::serve(&service, &self.cluster, request)).await;
                 return answered.unwrap_or_else(Status::into_http);
             }
-            Target::Strong(Replica::There(mut keeper)) => keeper.call(request),
+            Target::Replica(Replica::There(mut keeper)) => keeper.call(request),
             Target::Leaderless(data) => {
                 let data = DataServer::new(data.serving(request.extensions().get()));
                 data.max_decoding_message_size(limit).call(request)

@@ -11,9 +11,9 @@ use tonic::Status;
 
 /// Who serves a call.
 pub enum Target {
-    /// A replica of a strong keyspace or of one shard.
-    Strong(Replica),
-    /// An eventual or a causal keyspace.
+    /// This member's replica of a strong keyspace or of one shard, or any replica at another member.
+    Replica(Replica),
+    /// This member's replica of an eventual or a causal keyspace.
     Leaderless(Box<Leaderless>),
     /// A sharded keyspace as a whole.
     Sharded(Whole),
@@ -23,8 +23,8 @@ impl Target {
     /// The id of the keyspace; `None` if another member serves the call.
     pub fn keyspace(&self) -> Option<u64> {
         match self {
-            Target::Strong(Replica::Here(service)) => Some(service.host.group().0),
-            Target::Strong(Replica::There(_)) => None,
+            Target::Replica(Replica::Here(service)) => Some(service.host.group().0),
+            Target::Replica(Replica::There(_)) => None,
             Target::Leaderless(data) => Some(data.id),
             Target::Sharded(whole) => Some(whole.id),
         }
@@ -42,7 +42,7 @@ pub async fn find(
     let service = &keyspaces.default;
     let Some(Destination { name, known, is_forwarded, is_data, is_kv, has_own_keys }) = destination
     else {
-        return Ok(Target::Strong(Replica::Here(service.clone())));
+        return Ok(Target::Replica(Replica::Here(service.clone())));
     };
     let text = String::from_utf8_lossy(name.as_bytes());
     let (whole, shard) = text.split_at(text.find(['#', '{']).unwrap_or(text.len()));
@@ -70,16 +70,16 @@ pub async fn find(
         let shard = &name.as_bytes()[whole.len()..];
         keyspace = named_shard(service, catalogue.keyspaces(), keyspace, shard).await?;
     }
-    if !keyspace.kind.is_leaderless() {
-        return keyspaces.replica(keyspace, &known, is_forwarded).map(Target::Strong);
+    if keyspace.kind.is_leaderless() {
+        if !is_data {
+            return Err(eventual_keyspace(&text, keyspace.kind.name()));
+        }
+        if let Some(data) = Leaderless::new(service, keyspace) {
+            keyspaces.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
+            return Ok(Target::Leaderless(Box::new(data)));
+        }
     }
-    if !is_data {
-        return Err(eventual_keyspace(&text, keyspace.kind.name()));
-    }
-    let deleted = || Status::unavailable("quorate: the keyspace has just been deleted: try again");
-    let data = Leaderless::new(service, keyspace).ok_or_else(deleted)?;
-    keyspaces.eventual_usage(catalogue.keyspaces(), keyspace.id).admit(keyspace)?;
-    Ok(Target::Leaderless(Box::new(data)))
+    keyspaces.replica(keyspace, &known, is_forwarded).map(Target::Replica)
 }
 
 /// The shard of a keyspace that `#NUMBER` or `{TAG}` names.
