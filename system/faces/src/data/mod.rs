@@ -2,7 +2,7 @@
 //!
 //! In strong keyspaces the service uses the same functions for rights, limits, fencing and large responses as etcd's services. [`served`] chooses the state
 //! that a response shows and says how old it can be, [`convert`] turns messages into the store's types, [`scan`] and [`watch`] serve the
-//! two streams, [`history`] reads earlier versions, [`once`] handles operation ids, and [`outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces, and [`sharded`] that of sharded ones.
+//! two streams, [`history`] reads earlier versions, [`once`] handles operation ids, and [`quorate_member::outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces, and [`sharded`] that of sharded ones.
 
 mod convert;
 mod eventual;
