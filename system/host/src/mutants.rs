@@ -1,11 +1,11 @@
 //! Known bugs of this layer, which tests switch on. Each names the world of `lab/members` that finds it, and the judges.
 
 quorate_base::mutants! {
-    HOST_1100_LOG_NOT_SYNCED = 1100, "whole-strong", "linearizable, kept",
+    HOST_1100_LOG_NOT_SYNCED = 1100, "whole-strong", "linearizable, kept, liveness",
         "The log thread reports entries as durable without a sync.";
     HOST_1101_READ_BEFORE_APPLY = 1101, "whole-strong", "linearizable",
         "A read that has its read index does not wait until that index is applied.";
-    HOST_1102_ORIGIN_REUSED = 1102, "whole-strong", "available, liveness",
+    HOST_1102_ORIGIN_REUSED = 1102, "whole-strong", "kept, available, liveness",
         "All processes number their commands under one origin, so new commands look like repeats.";
     HOST_1103_WRITE_BEFORE_ITS_CUT = 1103, "whole-backups", "restored",
         "A group takes a write without recording the cut that its sender knew.";

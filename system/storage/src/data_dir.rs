@@ -38,6 +38,11 @@ pub struct DataDir {
     _lock: Lock,
 }
 
+/// The fields release what they hold. The implementation is a part of the released interface.
+impl Drop for DataDir {
+    fn drop(&mut self) {}
+}
+
 /// A data directory that cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {

@@ -1,14 +1,14 @@
 //! Identifies the caller of a request and checks its rights.
 //!
-//! Every request passes [`super::admission`] before it reaches a service. That module identifies the caller, refuses what
+//! Every request passes [`crate::admission`] before it reaches a service. That module identifies the caller, refuses what
 //! the table in [`crate::rights`] does not allow, and puts a [`Known`] into the request's extensions. While
 //! authentication is off it does nothing. A service takes the caller of a log entry from [`Service::caller`], and calls
 //! [`Service::may_read`] before it reads.
 //!
 //! A token is in the metadata `token`, or in `authorization` after `Bearer `. Without a token, the caller is the user that
-//! the client certificate names, if certificates name users on this connection ([`PeerIdentity`]).
+//! the client certificate names, if certificates name users on this connection ([`crate::identity::PeerIdentity`]).
 //!
-//! The metadata [`FORWARDED`] says that another member forwards the call. The certificate is then that member's own and names
+//! The metadata [`crate::known::FORWARDED`] says that another member forwards the call. The certificate is then that member's own and names
 //! no user. A client that adds the metadata only loses the identity in its certificate.
 
 use crate::audit;

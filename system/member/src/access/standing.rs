@@ -6,7 +6,7 @@
 //!
 //! - A token that expires does not end the stream. It was valid at the beginning, and an idle watcher cannot send another.
 //! - A permission that was revoked no longer counts, see [`StreamAuthorization::may_read`].
-//! - A changed password or a deleted user ends the stream at once, see [`super::login`].
+//! - A changed password or a deleted user ends the stream at once, see [`crate::login`].
 //! - A stream that was opened while authentication was off gets its user when authentication is turned on, if the
 //!   request had a certificate or a token that is valid then. Otherwise it has no user, and ends.
 

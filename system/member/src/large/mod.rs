@@ -10,7 +10,7 @@
 //! order or with filters, transactions, and calls of the JSON API are in memory as a whole.
 //!
 //! A range that must be read as a whole before the response begins is read in the
-//! [background](crate::large::background_reads). So is the number of keys at an older revision. The thread that serves the
+//! [background](quorate_env::Background). So is the number of keys at an older revision. The thread that serves the
 //! client meanwhile serves its other clients. The number and size of the newest keys take reading some hundred
 //! kilobytes at most, or the values at both ends of the range if these are larger.
 

@@ -29,6 +29,11 @@ macro_rules! either {
 /// The state engine. The [module](super) documents its guarantees.
 pub struct LsmEngine(Either<Box<TreeEngine>, SimulatedEngine>);
 
+/// The fields release what they hold. The implementation is a part of the released interface.
+impl Drop for LsmEngine {
+    fn drop(&mut self) {}
+}
+
 /// An immutable snapshot of a published state. It keeps the memtables and tables that existed when it was made, and no
 /// later ones.
 #[derive(Clone)]

@@ -35,6 +35,11 @@ pub struct Generations {
     _lock: Option<Lock>,
 }
 
+/// The fields release what they hold. The implementation is a part of the released interface.
+impl Drop for Generations {
+    fn drop(&mut self) {}
+}
+
 /// A generation with its engine.
 pub struct OpenGeneration {
     /// The number of the generation.
