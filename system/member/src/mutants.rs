@@ -17,7 +17,7 @@ quorate_base::mutants! {
         "The rights for a write are left to the log, also in keyspaces whose log knows no users.";
     MEMBER_1127_SESSION_TOKEN_IGNORED = 1127, "whole-causal", "claimed",
         "A member ignores the session token of a call.";
-    MEMBER_1128_UNKNOWN_IS_NOT_APPLIED = 1128, "whole-streams", "kept",
+    MEMBER_1128_UNKNOWN_IS_NOT_APPLIED = 1128, "whole-streams", "kept, consumed",
         "A write that has timed out is reported as not applied.";
     MEMBER_1129_TOKEN_WITHOUT_CUT = 1129, "whole-backups", "restored",
         "A member does not learn the cut that a session token carries.";
