@@ -7,7 +7,7 @@
 //! | consumed | has the group received every event, and none again after its acknowledgement? |
 
 use crate::actor::{Actor, Failed};
-use crate::client::{OPEN_LIMIT, create_keyspace, retry};
+use crate::client::{OPEN_LIMIT, connect_to, create_keyspace, retry};
 use crate::journal::text;
 use crate::verdict::Judged;
 use crate::{Test, probe};
@@ -52,8 +52,9 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
         ack_timeout_ms: 2_000,
         ..Default::default()
     });
+    let patient = connect_to(KEYSPACE, &test.urls(), OPEN_LIMIT)?.streams();
     let group =
-        streams.create_group(StreamCreateGroupRequest { group: GROUP.into(), settings }).await;
+        patient.create_group(StreamCreateGroupRequest { group: GROUP.into(), settings }).await;
     group.map_err(|error| format!("the group cannot be created: {error}"))?;
     let [subscriber, first, second] =
         [test.client(KEYSPACE)?, test.client(KEYSPACE)?, test.client(KEYSPACE)?]
