@@ -7,7 +7,7 @@ quorate_base::mutants! {
         "Configuration is read without a read index.";
     SERVICES_1142_WATCH_MISSES_A_CHANGE = 1142, "whole-configuration", "versions",
         "A watch of configuration waits for changes after the revision that follows its read.";
-    SERVICES_1143_STALE_SHARD = 1143, "whole-shards", "serializable",
+    SERVICES_1143_STALE_SHARD = 1143, "whole-shards", "bank, list-append, rw-register",
         "A shard answers a query without a read index.";
     SERVICES_1144_SUBSCRIPTION_RESUMES_AT_THE_END = 1144, "whole-streams", "subscribed",
         "A subscription that continues at another member begins at the end of the log.";
