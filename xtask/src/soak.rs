@@ -30,7 +30,7 @@ struct Step {
     command: &'static str,
 }
 
-/// All steps. They take about two hours on two cores.
+/// All steps. They take several hours on two cores.
 const STEPS: [Step; 16] = [
     Step {
         name: "schedules",

@@ -13,7 +13,7 @@
 //! 1. **random schedules**: five Raft members with an adversarial order of steps;
 //! 2. **Raft simulations**: five members of the shipped Raft on the shipped log, with simulated disks and network,
 //!    checked by the properties of the Raft paper;
-//! 3. **server simulations**: three whole members with clients, checked by a naive store;
+//! 3. **server simulations**: three nodes with their stores and clients, checked by a naive store;
 //! 4. **stories**: the golden story about the mutant's bug, which expects the behaviour that the mutant breaks. Some
 //!    bugs only cost time or messages, so no check of results can find them, but their story can;
 //! 5. **rules** (`rule.rs`, `keyspace_rules.rs`): one decision of a protocol, or a few of one member, for bugs that need a rare

@@ -17,13 +17,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub enum RunKind {
     /// The simulation of five Raft members on the shipped log.
     RaftSimulation,
-    /// The simulation of three whole members with clients.
+    /// The simulation of three nodes with their stores and clients.
     ServerSimulation,
     /// The simulation of Raft on five machines with membership changes.
     RaftWithChanges,
-    /// The simulation of whole members on eight machines, with clients and an operator who changes the members.
+    /// The simulation of such nodes on eight machines, with clients and an operator who changes the members.
     ServerWithChanges,
-    /// The simulation of whole members with many keyspaces, which are created, moved and deleted.
+    /// The simulation of such nodes with many keyspaces, which are created, moved and deleted.
     ServerWithKeyspaces,
     /// The same, with read replicas and reads of bounded staleness.
     ServerWithReadReplicas,

@@ -1,4 +1,4 @@
-//! Known bugs of this layer, which tests switch on. Each names the world of `lab/members` that finds it, and the judges.
+//! Known bugs of this layer, which tests switch on. A row has the world of `lab/members` in which to search, and the properties that the bug breaks.
 
 quorate_base::mutants! {
     FACES_1160_RANGE_IS_SERIALIZABLE = 1160, "whole-strong", "linearizable",

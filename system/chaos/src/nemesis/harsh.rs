@@ -150,7 +150,7 @@ impl Nemesis<'_> {
         .await
     }
 
-    /// Leaves the member dead, with an older directory.
+    /// Copies the data directory of a member, lets the member run on, then kills it and puts the copy back.
     async fn put_back_a_copy(&mut self, victim: usize) -> Result<(), String> {
         let (name, data) = (&self.members[victim].name, &self.members[victim].data_dir);
         let (older, say) = (data.with_extension("older"), |error| format!("{name}: {error}"));

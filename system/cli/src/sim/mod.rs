@@ -34,6 +34,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate sim hunt --world raft --seeds 0..1000
   quorate sim hunt --world server --for 10m --seeds 5000..
+  quorate sim hunt --world whole-strong --seeds 0..20
   quorate sim hunt --sabotage release-early
   quorate sim replay 17 --node 2 --from 3s --limit 50
   quorate sim show 'raft/5/17 keep=3,9 loss=0' --html out.html

@@ -34,7 +34,7 @@ pub struct World {
 fn worlds() -> String {
     let others = registry::ALL.iter().map(|entry| entry.name).collect::<Vec<_>>().join(", ");
     format!(
-        "What runs in it: raft (consensus alone), server (the whole member, with clients), members (servers that come and go), keyspaces (servers with many), or another protocol: {others}"
+        "What runs in it: raft (consensus alone), server (Raft and the store, with clients), whole-strong and the other whole-* (all layers of a member), members (servers that come and go), keyspaces (servers with many), or another protocol: {others}"
     )
 }
 
