@@ -1,19 +1,19 @@
 //! Opens the connection to an endpoint: through TCP or a unix socket, with TLS or without.
 //!
-//! The connection remembers two things that the errors of the gRPC library do not tell ([`Reach`]): whether a request can have
-//! left at all, and whether the settings are wrong, so that trying again does not help.
+//! The connection remembers two things that the errors of the gRPC library do not tell ([`Reach`]): whether a request
+//! can have left at all, and whether the settings are wrong, so that trying again does not help.
 
 use std::io::{self, IoSlice};
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll};
 
 use hyper_util::rt::TokioIo;
 use quorate_env::net::Stream;
 use quorate_tls::ClientTls;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 
 /// Bytes in both directions, whatever carries them.
 pub(crate) trait Bytes: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -51,8 +51,8 @@ pub(crate) struct Reach {
 }
 
 impl Reach {
-    /// The number of connections that were ever opened, if none is open now. A request that is sent now cannot leave before
-    /// this number rises.
+    /// The number of connections that were ever opened, if none is open now. A request that is sent now cannot leave
+    /// before this number rises.
     pub(crate) fn count_if_closed(&self) -> Option<u64> {
         // A connection is opened before it is closed, so the second number is read first.
         let closed = self.closed.load(Ordering::SeqCst);
@@ -87,13 +87,24 @@ impl Reach {
     }
 }
 
-/// An open connection.
+/// An open connection, on which the server has answered.
 pub(crate) struct Connection {
     stream: Box<dyn Bytes>,
     reach: Arc<Reach>,
-    /// The server has sent something that looks like HTTP/2.
-    speaks_http2: bool,
+    /// The server's first frames, which the HTTP/2 library has not read yet.
+    unread: bytes::Bytes,
+    /// The bytes of the library's preface that it has not written yet. They are left out, because [`greet`] has sent
+    /// them.
+    preface: usize,
 }
+
+/// The beginning of a client's connection in HTTP/2.
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+/// A SETTINGS frame that changes nothing, and its acknowledgement.
+const NO_SETTINGS: [u8; 9] = [0, 0, 0, 4, 0, 0, 0, 0, 0];
+const ACKNOWLEDGED: [u8; 9] = [0, 0, 0, 4, 1, 0, 0, 0, 0];
+/// The most bytes that a server may send before the acknowledgement.
+const MOST_GREETING_BYTES: usize = 1 << 17;
 
 /// Why the first byte that a server sent cannot be HTTP/2, which begins with the length of a short frame.
 fn not_http2(first: u8) -> Option<&'static str> {
@@ -106,21 +117,31 @@ fn not_http2(first: u8) -> Option<&'static str> {
     }
 }
 
-impl Connection {
-    /// Holds a failed write back until the server's last bytes are read. A server that does not speak HTTP/2 says so and closes the
-    /// connection, and a write may fail before that. Reading from a broken connection does not wait for long: it ends or fails.
-    fn after_write<T>(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        written: io::Result<T>,
-    ) -> Poll<io::Result<T>> {
-        if written.is_err() && !self.speaks_http2 {
-            let mut first = [0];
-            // The reason is kept in `reach`; the caller gets the error of the write.
-            let _ = ready!(self.as_mut().poll_read(context, &mut ReadBuf::new(&mut first)));
+/// Begins HTTP/2, and waits until the server has acknowledged that. Returns the server's other frames.
+///
+/// The kernel accepts connections for a member that is frozen or just stopping. A write on such a connection would have
+/// an unknown outcome.
+async fn greet(stream: &mut dyn Bytes) -> io::Result<Vec<u8>> {
+    let invalid = |why| io::Error::new(io::ErrorKind::InvalidData, why);
+    // If this fails, the server's last bytes may still tell why.
+    let _ = stream.write_all(&[PREFACE, &NO_SETTINGS].concat()).await.and(stream.flush().await);
+    let mut frames = Vec::new();
+    while frames.len() < MOST_GREETING_BYTES {
+        let mut head = [0; 9];
+        if stream.read(&mut head[..1]).await? == 0 {
+            return Err(io::Error::other("it has closed the connection"));
         }
-        Poll::Ready(written)
+        not_http2(head[0]).map_or(Ok(()), |why| Err(invalid(why)))?;
+        stream.read_exact(&mut head[1..]).await?;
+        if head == ACKNOWLEDGED {
+            return Ok(frames);
+        }
+        frames.extend(head);
+        let start = frames.len();
+        frames.resize(start + usize::from(u16::from_be_bytes([head[1], head[2]])), 0);
+        stream.read_exact(&mut frames[start..]).await?;
     }
+    Err(invalid("it does not acknowledge the settings of HTTP/2"))
 }
 
 impl AsyncRead for Connection {
@@ -129,23 +150,12 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let before = buffer.filled().len();
-        let read = ready!(Pin::new(&mut self.stream).poll_read(context, buffer));
-        if self.speaks_http2 {
-            return Poll::Ready(read);
+        if self.unread.is_empty() {
+            return Pin::new(&mut self.stream).poll_read(context, buffer);
         }
-        let mistake = match (&read, buffer.filled().get(before)) {
-            // A server that wants another certificate says so after the client's side of the handshake has ended.
-            (Err(error), _) if is_permanent(error) => Some(error.to_string()),
-            (Err(_), _) | (Ok(()), None) => return Poll::Ready(read),
-            (Ok(()), Some(first)) => not_http2(*first).map(str::to_owned),
-        };
-        self.speaks_http2 = mistake.is_none();
-        self.reach.set_mistake(mistake.clone());
-        Poll::Ready(match mistake {
-            Some(mistake) => Err(io::Error::new(io::ErrorKind::InvalidData, mistake)),
-            None => read,
-        })
+        let count = self.unread.len().min(buffer.remaining());
+        buffer.put_slice(&self.unread.split_to(count));
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -155,8 +165,12 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        let written = ready!(Pin::new(&mut self.stream).poll_write(context, bytes));
-        self.after_write(context, written)
+        if self.preface == 0 {
+            return Pin::new(&mut self.stream).poll_write(context, bytes);
+        }
+        let count = self.preface.min(bytes.len());
+        self.preface -= count;
+        Poll::Ready(Ok(count))
     }
 
     fn poll_write_vectored(
@@ -164,8 +178,10 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(context, slices));
-        self.after_write(context, written)
+        match slices.iter().find(|slice| self.preface > 0 && !slice.is_empty()) {
+            Some(slice) => self.poll_write(context, slice),
+            None => Pin::new(&mut self.stream).poll_write_vectored(context, slices),
+        }
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -173,8 +189,7 @@ impl AsyncWrite for Connection {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let flushed = ready!(Pin::new(&mut self.stream).poll_flush(context));
-        self.after_write(context, flushed)
+        Pin::new(&mut self.stream).poll_flush(context)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -200,20 +215,21 @@ impl Connector {
             Place::Tcp(address) => Stream::connect(address).await?,
             Place::Unix(path) => Stream::connect_unix(path).await?,
         };
-        let stream = self.secure(stream).await?;
+        let (stream, frames) = self.shake_hands(stream).await.inspect_err(|error| {
+            self.reach.set_mistake(is_permanent(error).then(|| error.to_string()));
+        })?;
+        self.reach.set_mistake(None);
         self.reach.note_opened();
-        Ok(Connection { stream, reach: self.reach, speaks_http2: false })
+        Ok(Connection { stream, reach: self.reach, unread: frames.into(), preface: PREFACE.len() })
     }
 
-    async fn secure(&self, stream: Stream) -> io::Result<Box<dyn Bytes>> {
-        let Some((tls, host)) = &self.tls else { return Ok(Box::new(stream)) };
-        match tls.connect(host, stream).await {
-            Ok(stream) => Ok(Box::new(stream)),
-            Err(error) => {
-                self.reach.set_mistake(is_permanent(&error).then(|| error.to_string()));
-                Err(error)
-            }
-        }
+    async fn shake_hands(&self, stream: Stream) -> io::Result<(Box<dyn Bytes>, Vec<u8>)> {
+        let mut stream: Box<dyn Bytes> = match &self.tls {
+            Some((tls, host)) => Box::new(tls.connect(host, stream).await?),
+            None => Box::new(stream),
+        };
+        let frames = greet(&mut *stream).await?;
+        Ok((stream, frames))
     }
 }
 
@@ -239,33 +255,26 @@ impl tower::Service<http::Uri> for Connector {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
-    fn connection(stream: impl Bytes + 'static) -> Connection {
-        Connection { stream: Box::new(stream), reach: Arc::default(), speaks_http2: false }
-    }
 
     #[tokio::test]
-    async fn a_server_that_does_not_speak_http2_is_named_by_its_first_byte() {
-        for (sent, said) in [
-            (&b"\x15\x03\x01\x00\x02\x02\x46"[..], Some("https://")),
-            (b"HTTP/1.1 400 Bad Request", Some("gRPC")),
-            (b"\0\0\x12\x04\0\0\0\0\0", None),
+    async fn a_connection_is_open_when_the_server_has_acknowledged_the_settings() {
+        let settings = b"\0\0\x06\x04\0\0\0\0\0\0\x04\0\x02\0\0";
+        for (sent, expected) in [
+            (&b"\x15\x03\x01\x00\x02\x02\x46"[..], Err("https://")),
+            (b"HTTP/1.1 400 Bad Request", Err("gRPC")),
+            (settings, Err("")),
+            (&[&settings[..], &ACKNOWLEDGED].concat(), Ok(settings)),
         ] {
-            let (client, mut server) = tokio::io::duplex(64);
-            let mut connection = connection(client);
+            let (mut client, mut server) = tokio::io::duplex(64);
             server.write_all(sent).await.expect("there is room");
-            let read = connection.read_u8().await;
-            match said {
-                Some(word) => {
-                    let error = read.expect_err("no HTTP/2").to_string();
-                    assert!(error.contains(word), "{error}");
-                    assert_eq!(connection.reach.mistake(), Some(error));
+            drop(server);
+            match (greet(&mut client).await, expected) {
+                (Ok(frames), Ok(expected)) => assert_eq!(frames, expected),
+                (Err(error), Err(word)) => {
+                    assert!(error.to_string().contains(word), "{error}");
+                    assert_eq!(is_permanent(&error), !word.is_empty());
                 }
-                None => {
-                    read.expect("HTTP/2");
-                    assert_eq!(connection.reach.mistake(), None);
-                }
+                (greeted, _) => panic!("{greeted:?} after {sent:?}"),
             }
         }
     }
@@ -279,7 +288,8 @@ mod tests {
         drop(Connection {
             stream: Box::new(tokio::io::empty()),
             reach: reach.clone(),
-            speaks_http2: false,
+            unread: bytes::Bytes::new(),
+            preface: 0,
         });
         assert_eq!(reach.count_if_closed(), Some(1), "it was closed");
     }

@@ -12,7 +12,7 @@ pub struct Options {
     /// TLS settings for `https://` and `unixs://` endpoints and for those without a scheme. `None` means the system's
     /// authorities for the first two, and no TLS for the others.
     pub tls: Option<Tls>,
-    /// Maximum time to open one connection.
+    /// Maximum time to open one connection, until the member's first answer.
     pub dial_timeout: Duration,
     /// Maximum time for one call, including retries. `None` sets no limit; a call that reaches no endpoint then fails
     /// after [`crate::MAX_ATTEMPTS`] attempts.
