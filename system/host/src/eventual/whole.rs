@@ -3,16 +3,23 @@
 use super::{Eventual, Operation, Usage, Value, unreadable};
 use crate::Failure;
 use bytes::{Buf, BufMut, Bytes};
+use futures_util::future::join_all;
 use quorate_base::NodeId;
 use quorate_base::mutant;
 use quorate_eventual::{Ask, Page, Status, Told, entry_value, export};
 use quorate_ring::{Layout, Owners, Phase, partition};
 use quorate_store::PARTITION_LEVEL;
 use std::collections::BTreeSet;
+use std::iter::successors;
 use std::time::Duration;
 
 /// The pause between two questions about the progress of a synchronization.
 const POLL: Duration = Duration::from_millis(20);
+
+/// An export returns when it has so many bytes.
+const BATCH_BYTES: usize = 256 << 10;
+/// The most ranges of keys that an export reads at the same time.
+const MOST_RANGES: usize = 32;
 
 /// What a backup may lack.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -20,7 +27,8 @@ const POLL: Duration = Duration::from_millis(20);
 pub struct Gaps {
     /// The members that did not answer for some of their keys.
     pub silent: BTreeSet<NodeId>,
-    /// The silent members may have the only copies of writes that went to as many replicas as the keyspace's settings ask for.
+    /// The silent members may have the only copies of writes that went to as many replicas as the keyspace's settings
+    /// ask for.
     pub exceeds_quorum: bool,
 }
 
@@ -51,6 +59,13 @@ impl Cursor {
     }
 }
 
+/// The first hashed key after `start` that has other owners.
+fn end_of_range(layout: &Layout, start: &Bytes) -> Option<Bytes> {
+    let owners = layout.owners_of(start);
+    let end = (partition(start)..=u8::MAX).find(|at| layout.owners(*at) != owners);
+    end.map(|at| Bytes::from(vec![at]))
+}
+
 impl Eventual {
     /// The same keyspace, whose exports show the states that the replicas had at a cut. This member must know the cut.
     #[must_use]
@@ -75,10 +90,12 @@ impl Eventual {
         Ok((values, next))
     }
 
-    /// The next entries of a backup, and the cursor of the rest. The first cursor is empty. Each entry is merged from all replicas that answer.
+    /// The next entries of a backup, and the cursor of the rest. The first cursor is empty. Each entry is merged from
+    /// all replicas that answer.
     ///
     /// # Errors
-    /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write. [`Failure::CutLost`] if another cut may succeed.
+    /// [`Failure::Timeout`] if the replicas that answer may lack an acknowledged write. [`Failure::CutLost`] if another
+    /// cut may succeed.
     pub async fn export(&self, cursor: Bytes) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
         self.export_available(cursor, None).await
     }
@@ -90,26 +107,58 @@ impl Eventual {
     pub async fn export_available(
         &self,
         cursor: Bytes,
-        gaps: Option<&mut Gaps>,
+        mut gaps: Option<&mut Gaps>,
     ) -> Result<(Vec<Bytes>, Option<Bytes>), Failure> {
-        let (is_first, mut cursor) =
+        let (mut is_first, mut cursor) =
             (cursor.is_empty(), Cursor::decode(cursor).unwrap_or_default());
-        let silent = cursor.silent.clone();
-        let (pages, end) = self.pages(&mut cursor, gaps).await?;
-        // The states of causal replicas are causally closed, and so is their union. That fails if some keys are merged from other replicas than the rest.
-        if self.cut > 0 && self.session.is_some() && !is_first && cursor.silent != silent {
-            return Err(Failure::CutLost);
+        let (mut all, mut bytes, mut width) = (Vec::new(), 0, 1);
+        loop {
+            // Each range of keys has other owners. While the ranges are small, more and more of them are read at the
+            // same time.
+            let (layout, silent) = (self.layout(), cursor.silent.clone());
+            let starts = successors(Some(cursor.start.clone()), |at| end_of_range(&layout, at));
+            let read = starts.take(width).map(|start| {
+                let mut at = Cursor { start, silent: silent.clone(), ..cursor };
+                let mut lacks = gaps.is_some().then(Gaps::default);
+                async move { (self.pages(&mut at, lacks.as_mut()).await, at, lacks) }
+            });
+            for (pages, mut at, lacks) in join_all(read.collect::<Vec<_>>()).await {
+                // The layout may have changed meanwhile.
+                if (at.is_serial, &at.start) != (cursor.is_serial, &cursor.start) {
+                    break;
+                }
+                let (pages, end) = pages?;
+                // The states of causal replicas are causally closed, and so is their union. That fails if some keys are
+                // merged from other replicas than the rest.
+                let has_other_sources = !std::mem::take(&mut is_first) && at.silent != silent;
+                if self.cut > 0 && self.session.is_some() && has_other_sources {
+                    return Err(Failure::CutLost);
+                }
+                if let Some((gaps, lacks)) = gaps.as_deref_mut().zip(lacks) {
+                    gaps.silent.extend(lacks.silent);
+                    gaps.exceeds_quorum |= lacks.exceeds_quorum;
+                }
+                cursor.silent.retain(|it| !silent.contains(it) && !at.silent.contains(it));
+                cursor.silent.append(&mut at.silent);
+                let (entries, rest) = export(&pages, at.is_serial).map_err(unreadable)?;
+                bytes += entries.values().map(Bytes::len).sum::<usize>();
+                all.extend(entries.into_values());
+                let is_enough = rest.is_some() || bytes >= BATCH_BYTES;
+                match rest.or(end) {
+                    Some(start) => cursor.start = start,
+                    None if cursor.is_serial => return Ok((all, None)),
+                    None => (cursor.is_serial, cursor.start) = (true, Bytes::new()),
+                }
+                if is_enough {
+                    return Ok((all, Some(cursor.encode())));
+                }
+            }
+            width = MOST_RANGES.min(2 * width);
         }
-        let (entries, rest) = export(&pages, cursor.is_serial).map_err(unreadable)?;
-        let next = match rest.or(end) {
-            Some(start) => Some(Cursor { start, ..cursor }),
-            None if cursor.is_serial => None,
-            None => Some(Cursor { is_serial: true, start: Bytes::new(), ..cursor }),
-        };
-        Ok((entries.into_values().collect(), next.map(|next| next.encode())))
     }
 
-    /// Deletes every key of which a write was acknowledged, some at a time. A scan would miss the keys that its replica lacks.
+    /// Deletes every key of which a write was acknowledged, some at a time. A scan would miss the keys that its replica
+    /// lacks.
     ///
     /// # Errors
     /// Too few replicas answer. Some keys may be left.
@@ -132,8 +181,8 @@ impl Eventual {
         }
     }
 
-    /// The pages at a cursor, from so many replicas that each write quorum has one of them, or with `gaps` from all that answer. Also returns the first key that
-    /// has other owners.
+    /// The pages at a cursor, from so many replicas that each write quorum has one of them, or with `gaps` from all
+    /// that answer. Also returns the first key that has other owners.
     async fn pages(
         &self,
         cursor: &mut Cursor,
@@ -142,8 +191,7 @@ impl Eventual {
         loop {
             let (layout, is_serial) = (self.layout(), cursor.is_serial);
             let owners = layout.owners_of(&cursor.start);
-            let end = (partition(&cursor.start)..=u8::MAX).find(|at| layout.owners(*at) != owners);
-            let end = end.map(|at| Bytes::from(vec![at]));
+            let end = end_of_range(&layout, &cursor.start);
             let asks_all = cursor.silent.is_empty();
             let asked: Vec<_> = owners.serving().filter(|it| !cursor.silent.contains(it)).collect();
             let ask = match self.cut {
@@ -182,7 +230,8 @@ impl Eventual {
         }
     }
 
-    /// Lets each replica compare its keys with all its peers. Returns when all have done so, or with a member that does not answer.
+    /// Lets each replica compare its keys with all its peers. Returns when all have done so, or with a member that does
+    /// not answer.
     ///
     /// # Errors
     /// This member stops, or some member runs an older build.
@@ -209,7 +258,8 @@ impl Eventual {
         }
     }
 
-    /// The size of the keyspace: the sum of all replicas, divided by the number of copies. `None` during a move, or if a member does not answer.
+    /// The size of the keyspace: the sum of all replicas, divided by the number of copies. `None` during a move, or if
+    /// a member does not answer.
     pub async fn usage(&self) -> Option<Usage> {
         let layout = Some(self.layout()).filter(|layout| layout.phase == Phase::Settled)?;
         let (ask, mut sum) = (Ask::Status { begins_sync: false }, Usage::default());
