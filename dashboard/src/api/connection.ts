@@ -1,4 +1,4 @@
-// Calls of the public API, through the JSON gateway of a member. The token travels in a header: the page uses no cookies.
+// Calls of the public API, through the JSON API of a member. The token travels in a header: the page uses no cookies.
 import {
   create,
   type DescMessage,

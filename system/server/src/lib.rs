@@ -1,8 +1,9 @@
 //! Runs one member of a cluster: its sockets, its threads, and the wiring of its layers.
 //!
-//! [`run`] opens the sockets, starts the host, and serves until the member stops. [`front`] accepts the connections of clients, serves pages and
-//! JSON, and hands all else to `quorate-faces`. [`periodic`] starts the background work of `quorate-services`, and [`metrics`] reports on all layers.
-//! [`flags`] makes the options from the flags of `quorate serve`.
+//! [`run`] opens the sockets, starts the host, and serves until the member stops. [`front`] accepts the connections of
+//! clients, serves pages and JSON, and hands all else to `quorate-faces`. [`periodic`] starts the background work of
+//! `quorate-services`, and [`metrics`] reports on all layers. [`flags`] makes the options from the flags of
+//! `quorate serve`.
 //!
 //! Simulations for the dashboard run in a child process (`laboratory.rs`), so the server knows no crate of `lab/`.
 //!
@@ -14,6 +15,7 @@
 #![recursion_limit = "256"]
 
 mod config;
+mod descriptors;
 mod dns;
 mod extensions;
 pub mod flags;
@@ -31,7 +33,7 @@ mod tls_settings;
 
 pub use config::{Config, Edge, ListenTls, MemberConfig, PeerTls, SelfSigned};
 pub use extensions::Extensions;
-pub use front::gateway::transcode;
+pub use front::json::transcode;
 pub use quorate_faces::consul::ConsulOptions;
 pub use quorate_member::access::users::MIN_USERS_MAX_AGE;
 pub use quorate_member::identity::PeerIdentity;

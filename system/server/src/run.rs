@@ -20,14 +20,13 @@ use quorate_member::trace::Tracer;
 use quorate_services::discovery;
 use quorate_services::monitor::MonitorService;
 use quorate_tls::ServerTls;
-use quorate_wire::etcd::{DESCRIPTOR_SET, GRPC_OVERHEAD_BYTES};
+use quorate_wire::etcd::GRPC_OVERHEAD_BYTES;
 use quorate_wire::native::v1::faults_server::FaultsServer;
 use quorate_wire::native::v1::monitor_server::MonitorServer;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use tonic::service::Routes;
 use tonic_health::pb::health_server::HealthServer;
 use tonic_health::server::{HealthReporter, HealthService};
 
@@ -63,23 +62,34 @@ pub fn run_with(
     abort_on_panic();
     #[expect(clippy::disallowed_methods, reason = "this is the thread of the caller")]
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(cannot_start)?.block_on(serve(config, extensions, stop))
+    runtime.map_err(cannot_start)?.block_on(serve(config, extensions, Box::pin(stop)))
 }
 
-/// Does the same as [`run_with`] as a task, and leaves panics to the caller. A simulator runs its members with this function.
+/// Does the same as [`run_with`] as a task, and leaves panics to the caller. A simulator runs its members with this
+/// function.
 ///
 /// # Errors
 /// See [`run`].
-pub async fn serve(
+pub fn serve<'a>(
+    config: Config,
+    extensions: &'a Extensions,
+    stop: Task<'a, ()>,
+) -> Task<'a, Result<(), ServeError>> {
+    Box::pin(start_and_serve(config, extensions, stop))
+}
+
+/// Without the box, each crate that runs a member would compile most of its code again.
+type Task<'a, T> = std::pin::Pin<Box<dyn Future<Output = T> + 'a>>;
+
+async fn start_and_serve(
     config: Config,
     extensions: &Extensions,
-    stop: impl Future<Output = ()>,
+    mut stop: Task<'_, ()>,
 ) -> Result<(), ServeError> {
     let peers = listen(&config.listen_peer_urls, "--listen-peer-urls")?;
     let clients = listen_for_clients(&config, extensions)?;
     let dns = crate::dns::bind(&extensions.discovery)?;
     let peer_tls = config.edge.peer_tls.as_ref().map(tls_settings::between_members).transpose()?;
-    let mut stop = std::pin::pin!(stop);
     let tls =
         config.edge.client_tls.as_ref().map(tls_settings::listening).transpose()?.map(Arc::new);
     // A new member waits for its peers for as long as it takes, and `stop` must end that wait.
@@ -160,8 +170,8 @@ fn cannot_start(error: io::Error) -> ServeError {
     ServeError::Start(error.to_string())
 }
 
-/// Makes a panic end the process, because a member without its core or log thread must not seem alive. A panic on a thread
-/// that serves clients only ends the call.
+/// Makes a panic end the process, because a member without its core or log thread must not seem alive. A panic on a
+/// thread that serves clients only ends the call.
 fn abort_on_panic() {
     let tell = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -272,7 +282,7 @@ fn start_threads(
     tracer: Option<&Arc<Tracer>>,
     health: &HealthReporter,
 ) -> Result<Vec<quorate_env::Thread>, ServeError> {
-    let router = Arc::new(router(extensions, service, health).map_err(ServeError::Start)?);
+    let router = Arc::new(router(extensions, service, health));
     let count = config.client_threads.max(1);
     let edge = &config.edge;
     let metrics = Metrics::new(count, edge.extensive_metrics, edge.slow_request, tracer);
@@ -310,7 +320,7 @@ fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
         handshake_timeout: edge.handshake_timeout,
         client_cert_auth: extensions.client_cert_auth,
         max_message_bytes: config.max_request_bytes + GRPC_OVERHEAD_BYTES,
-        gateway: edge.gateway,
+        json_api: edge.gateway,
         dashboard: extensions.dashboard,
         cors: edge.cors.clone(),
         hosts: edge.host_whitelist.clone(),
@@ -318,29 +328,17 @@ fn front_options(config: &Config, extensions: &Extensions) -> FrontOptions {
     }
 }
 
-fn router(
-    extensions: &Extensions,
-    service: &Arc<Service>,
-    health: &HealthReporter,
-) -> Result<Router, String> {
+fn router(extensions: &Extensions, service: &Arc<Service>, health: &HealthReporter) -> Router {
     let limit = service.limits.max_message_bytes();
     let monitor =
         MonitorService { service: service.clone(), local: extensions.local_cluster.clone() };
     let laboratory = crate::laboratory::server(extensions.laboratory.clone());
     let health = HealthServer::new(HealthService::from_health_reporter(health.clone()));
-    let reflect = || {
-        tonic_reflection::server::Builder::configure()
-            .register_encoded_file_descriptor_set(DESCRIPTOR_SET)
-            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-    };
-    let reflection = reflect().build_v1().map_err(|error| error.to_string())?;
-    let reflection_alpha = reflect().build_v1alpha().map_err(|error| error.to_string())?;
-    let routes = Routes::default()
+    let routes = crate::descriptors::REFLECTION
+        .clone()
         .add_service(FaultsServer::new(monitor.clone()).max_decoding_message_size(limit))
         .add_service(MonitorServer::new(monitor).max_decoding_message_size(limit))
         .add_service(laboratory.max_decoding_message_size(limit))
-        .add_service(health)
-        .add_service(reflection)
-        .add_service(reflection_alpha);
-    Ok(Router::new(service, routes))
+        .add_service(health);
+    Router::new(service, routes)
 }

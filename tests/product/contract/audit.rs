@@ -156,7 +156,7 @@ async fn until_recorded(log: &Path, parts: &[&str]) {
 }
 
 /// Locks and elections work in tasks of their own and may outlive their callers: what they touch and
-/// what came of it is written down all the same, over the gateway too.
+/// what came of it is written down all the same, over the JSON API too.
 #[tokio::test]
 #[cfg_attr(feature = "against-etcd", ignore = "etcd differs")]
 async fn locks_and_elections_name_their_keys() {
@@ -192,7 +192,7 @@ async fn locks_and_elections_name_their_keys() {
     until_recorded(&log, &of(&["Election/Campaign", "[\"w\",\"l/two/ab\",\"\"]", yes])).await;
     until_recorded(&log, &of(&["Election/Campaign", "[\"w\",\"forbidden/ab\"", no])).await;
 
-    // Over the gateway: "l/json" and "no".
+    // Over the JSON API: "l/json" and "no".
     let token = client.login("alice", "pw").await.unwrap();
     let post = async |path: &str, name: &str| {
         let body = format!("{{\"name\":\"{name}\",\"lease\":\"{lease}\"}}");

@@ -218,7 +218,7 @@ async fn c64_a_token_comes_in_metadata_and_says_who_calls() {
     refused(liar.put(put("c64", "1")).await, Code::Unauthenticated, wrong);
     refused(liar.range(get("c64")).await, Code::Unauthenticated, wrong);
     root.put(put("c64", "1")).await.expect("root may");
-    // The same in `authorization`, as the gateway's clients send it.
+    // The same in `authorization`, as the JSON API's clients send it.
     let token = client.login("root", "rootpw").await.unwrap();
     for value in [token.clone(), format!("Bearer {token}")] {
         let mut request = tonic::Request::new(get("c64"));

@@ -79,8 +79,8 @@ async fn c64_with_client_cert_auth_the_common_name_is_the_user() {
     let alice = TlsClient::new(options).expect("settings that can work");
     let error = alice.user_list(AuthUserListRequest {}).await.expect_err("alice may not");
     assert!(error.is("etcdserver: permission denied"), "{error}");
-    // The gateway knows tokens only. That of etcd refuses certificates with a common name altogether.
-    let answer = over_gateway(&realm, "/v3/auth/user/list", "{}").await;
+    // The JSON API knows tokens only. That of etcd refuses certificates with a common name altogether.
+    let answer = over_json(&realm, "/v3/auth/user/list", "{}").await;
     let why = match Kind::current() {
         Kind::Quorate => NOBODY,
         Kind::Etcd => "CommonName of client sending a request against gateway will be ignored",
@@ -112,7 +112,7 @@ async fn consul_takes_the_user_from_the_certificate(realm: &Realm, directory: &P
 }
 
 /// Posts JSON to the member over a connection that shows the client's certificate.
-async fn over_gateway(realm: &Realm, path: &str, json: &str) -> http::Answer {
+async fn over_json(realm: &Realm, path: &str, json: &str) -> http::Answer {
     let address = realm.member.url.strip_prefix("https://").expect("a secure URL");
     http::send_over(secured(realm, address, &realm.certificate).await, "POST", path, &[], json)
         .await

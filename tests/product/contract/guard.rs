@@ -1,5 +1,5 @@
-//! Prefixes that a lock guards: what etcd does not have. Who does not carry the current token is refused when the write is
-//! applied, however it came.
+//! Prefixes that a lock guards: what etcd does not have. Who does not carry the current token is refused when the write
+//! is applied, however it came.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
@@ -69,7 +69,7 @@ async fn a_write_needs_the_token_of_the_holder() {
     let number = client.read(&text(&key)).await.unwrap().create_revision;
     assert_eq!(token, format!("orders-lock:{number}"), "the token is the create revision");
     let refused = client.put(put("orders/1", "x")).await;
-    let status = fenced(refused, &["no token of it", &format!("current one is {number}")]);
+    let status = fenced(refused, &["no fencing token of it", &format!("current one is {number}")]);
     let current = status.metadata().get("quorate-fence-current").unwrap();
     assert_eq!(current.to_str().unwrap(), token, "a program reads the token from the metadata");
     client.kv().put(with(put("orders/1", "x"), &token)).await.unwrap();
@@ -80,7 +80,7 @@ async fn a_write_needs_the_token_of_the_holder() {
     give_back(&client, key).await;
     let (_, next) = take(&client, "orders-lock", 0).await;
     let late = client.kv().put(with(put("orders/1", "late"), &token)).await;
-    fenced(late, &[&format!("carries the token {number}"), "the lock was lost"]);
+    fenced(late, &[&format!("carries the fencing token {number}"), "the lock was lost"]);
     client.kv().delete_range(with(delete_prefix("orders/"), &next)).await.unwrap();
     let nonsense = client.kv().put(with(put("a", "b"), "nonsense")).await.unwrap_err();
     assert_eq!(nonsense.code(), Code::InvalidArgument, "a token that cannot be read is said");

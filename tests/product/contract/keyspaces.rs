@@ -69,7 +69,7 @@ async fn each_keyspace_has_its_own_keys_revisions_leases_and_watchers() {
     assert_eq!(client.leases(Default::default()).await.unwrap().leases, []);
     orders.compact(CompactionRequest { revision: 2, physical: true }).await.unwrap();
 
-    // The gateway takes the same header.
+    // The JSON API takes the same header.
     let body = json!({"key": "aw=="}).to_string();
     let headers = [("quorate-keyspace", "orders")];
     let answer = send(cluster.endpoint(0), "POST", "/v3/kv/range", &headers, &body).await;

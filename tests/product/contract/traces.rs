@@ -233,13 +233,13 @@ async fn a_call_is_a_span_below_its_callers() {
     assert!(written.start >= call.start, "{written:?} in {call:?}");
     let asked = spans.find("child of the range", |span| span.parent == range.id).await;
     assert_eq!(asked.name, "read index");
-    // The gateway's callers are callers too.
+    // The JSON API's callers are callers too.
     let parent = format!("00-{TRACE}-00000000000000ff-01");
     let body = r#"{"key":"Zm9v","value":"YmFy"}"#;
     let answer =
         send(cluster.endpoint(0), "POST", "/v3/kv/put", &[("traceparent", &parent)], body).await;
     assert_eq!(answer.status, 200, "{}", answer.body);
-    spans.find("span of the gateway", |span| hex(&span.parent) == "00000000000000ff").await;
+    spans.find("span of the JSON API", |span| hex(&span.parent) == "00000000000000ff").await;
 }
 
 #[tokio::test]

@@ -13,8 +13,8 @@ use tower::BoxError;
 
 /// The body of a request, on its way to a service.
 ///
-/// A message above the limit ends the body with an error, which the service returns. Each service has the same limit, but
-/// tonic's own error has the code OutOfRange, while clients of etcd expect that of all other gRPC libraries.
+/// A message above the limit ends the body with an error, which the service returns. Each service has the same limit,
+/// but tonic's own error has the code OutOfRange, while clients of etcd expect that of all other gRPC libraries.
 pub struct CountedRequest<B> {
     inner: B,
     counter: Option<MessageCounter>,
@@ -77,9 +77,9 @@ impl ResponseBody {
         ResponseBody { inner, call: None, permit: None }
     }
 
-    /// The response to `call`. Notes the status at once if it is in the headers. The memory reserved for a large response is
-    /// held until the response is [sent](BufferedResponse). The reservation of a `needs_whole` response is passed to the gateway, which
-    /// converts the response first.
+    /// The response to `call`. Notes the status at once if it is in the headers. The memory reserved for a large
+    /// response is held until the response is [sent](BufferedResponse). The reservation of a `needs_whole` response is
+    /// passed to the JSON API, which converts the response first.
     pub fn answer(
         mut response: http::Response<tonic::body::Body>,
         mut call: Option<Call>,

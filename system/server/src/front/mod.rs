@@ -2,7 +2,7 @@
 //!
 //! A port serves gRPC, the JSON API and the pages. A connection has limited time for its handshakes
 //! ([`quorate_host::half_open`], [`accept`]). Its gRPC requests go to the router of the services and are only counted
-//! on the way ([`dispatch`], [`call_bodies`]). All other requests go to the [`pages`] and the gateway. The gateway
+//! on the way ([`dispatch`], [`call_bodies`]). All other requests go to the [`pages`] and the JSON API, which
 //! calls the same router in the same process, so every service that is registered there has a JSON interface.
 //!
 //! Each thread has its own runtime and accepts connections on every socket. The threads share a [`Front`].
@@ -14,7 +14,7 @@ mod call_bodies;
 mod connection;
 mod dashboard;
 mod dispatch;
-pub mod gateway;
+pub mod json;
 pub mod listen;
 mod origin;
 mod pages;
@@ -22,7 +22,7 @@ pub mod stream;
 pub mod waiting;
 
 use crate::metrics::{Connections, Metrics};
-use gateway::Gateway;
+use json::JsonApi;
 use quorate_faces::redis::Redis;
 use quorate_host::half_open::HalfOpen;
 use quorate_member::service::Service;
@@ -51,7 +51,7 @@ pub struct FrontOptions {
     /// Most bytes of one message of a request.
     pub max_message_bytes: usize,
     /// Serve the JSON API.
-    pub gateway: bool,
+    pub json_api: bool,
     /// Serve the dashboard.
     pub dashboard: bool,
     /// Origins whose web pages may call the member; `*` allows any.
@@ -70,7 +70,7 @@ pub struct Front {
     pub metrics: Arc<Metrics>,
     options: FrontOptions,
     tls: Option<Arc<ServerTls>>,
-    gateway: Gateway,
+    json_api: JsonApi,
     redis: Arc<Redis>,
     half_open: HalfOpen,
     open: AtomicUsize,
@@ -90,7 +90,7 @@ impl Front {
             redis: Redis::new(service.clone(), databases, connections),
             service,
             metrics,
-            gateway: Gateway::new(options.max_message_bytes),
+            json_api: JsonApi::new(options.max_message_bytes),
             half_open: HalfOpen::new(options.max_half_open),
             open: AtomicUsize::new(0),
             options,

@@ -4,7 +4,7 @@ use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};
 use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
-use super::gateway::transcode::OWN;
+use super::json::transcode::OWN;
 use super::listen::Serves;
 use super::{dashboard, origin};
 use crate::metrics::variables;
@@ -16,9 +16,9 @@ use quorate_member::version::{ETCD_VERSION, cluster_version};
 use quorate_services::condition::health;
 use quorate_wire::etcd::calls::Rpc;
 
-/// The prefix of the gateway's calls to etcd's services, and an old one that etcd still accepts.
-const GATEWAY: &str = "/v3/";
-const OLD_GATEWAY: &str = "/v3beta/";
+/// The prefix of the JSON API's calls to etcd's services, and an old one that etcd still accepts.
+const JSON_PREFIX: &str = "/v3/";
+const OLD_JSON_PREFIX: &str = "/v3beta/";
 
 /// The services that start or stop processes. The default of `--cors`, `*`, does not open them to other web sites.
 const NOT_FOR_FOREIGN_PAGES: [&str; 2] = ["quorate.v1.Faults/", "quorate.v1.Laboratory/"];
@@ -75,7 +75,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     }
     let below = path.strip_prefix("/dashboard").filter(|it| it.is_empty() || it.starts_with('/'));
     if let Some(below) = below.filter(|_| front.options.dashboard) {
-        if !front.options.gateway {
+        if !front.options.json_api {
             let why = "the dashboard needs the JSON API: set --enable-grpc-gateway\n";
             return text(StatusCode::NOT_FOUND, why);
         }
@@ -86,8 +86,9 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     }
     let is_call = |call: &&str| call.starts_with(OWN) || Rpc::of_path(path).is_some();
     let own = path.strip_prefix('/').filter(is_call);
-    let call = path.strip_prefix(GATEWAY).or_else(|| path.strip_prefix(OLD_GATEWAY)).or(own);
-    if let Some(call) = call.filter(|_| front.options.gateway) {
+    let call =
+        path.strip_prefix(JSON_PREFIX).or_else(|| path.strip_prefix(OLD_JSON_PREFIX)).or(own);
+    if let Some(call) = call.filter(|_| front.options.json_api) {
         let is_protected = NOT_FOR_FOREIGN_PAGES.iter().any(|service| call.starts_with(service));
         if is_protected && origin::is_foreign(front, &request) {
             return origin::refusal();
@@ -100,7 +101,7 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
             call.extensions_mut().insert(addresses);
             grpc(router, calls, call, front.options.max_message_bytes)
         };
-        return front.gateway.answer(&front.service, &call, request, make).await;
+        return front.json_api.answer(&front.service, &call, request, make).await;
     }
     let only_for_looking = matches!(path, "/health" | "/version" | "/debug/vars") || is_probe(path);
     if only_for_looking && request.method() != Method::GET {
@@ -149,8 +150,8 @@ fn probe_page(answer: health::ProbePage) -> Response<ResponseBody> {
     text(status, answer.text)
 }
 
-/// Refuses a request without TLS whose `Host` is not a name of this member. A foreign web page may have pointed its own name
-/// at this address (DNS rebinding, CVE-2018-5702).
+/// Refuses a request without TLS whose `Host` is not a name of this member. A foreign web page may have pointed its own
+/// name at this address (DNS rebinding, CVE-2018-5702).
 fn unknown_host(front: &Front, request: &Request<RequestBody>) -> Option<Response<ResponseBody>> {
     let known = &front.options.hosts;
     if known.is_empty() || known.iter().any(|host| host == "*") {

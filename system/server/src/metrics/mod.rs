@@ -10,7 +10,6 @@ mod process;
 pub mod variables;
 
 use calls::{CODES, CallMetrics, Catalogue, MethodCalls};
-use prost_reflect::DescriptorPool;
 use quorate_faces::consul::ConsulState;
 use quorate_host::stats::{Counter, Histogram, Observed};
 use quorate_member::keyspace::Keyspaces;
@@ -55,11 +54,7 @@ impl Metrics {
         slow_request: Duration,
         tracer: Option<&Arc<Tracer>>,
     ) -> Arc<Metrics> {
-        let mut pool = DescriptorPool::decode(quorate_wire::etcd::DESCRIPTOR_SET)
-            .expect("committed, and read by a test");
-        pool.decode_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-            .expect("a library's own descriptors are well-formed");
-        let catalogue = Catalogue::of(&pool);
+        let catalogue = Catalogue::of(&crate::descriptors::POOL);
         let tracer = || tracer.cloned();
         let shard = |_| CallMetrics::new(catalogue.clone(), extensive, slow_request, tracer());
         let shards = (0..threads).map(shard).collect();

@@ -1,14 +1,11 @@
 //! Converts JSON to protobuf and back by proto3's rules.
 //!
-//! This part of the gateway parses input from clients. It has no sockets and no calls, so that tests and fuzzing can use it
-//! alone.
+//! This part of the JSON API parses input from clients. It has no sockets and no calls, so that tests and fuzzing can
+//! use it alone.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
-use prost_reflect::{
-    DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions,
-};
-use quorate_wire::etcd::DESCRIPTOR_SET;
+use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions};
 use quorate_wire::etcd::calls::Rpc;
 use std::collections::HashMap;
 use tonic::{Code, Status};
@@ -18,10 +15,10 @@ use super::paths::PATHS;
 /// The package of Quorate's own services.
 pub const OWN: &str = "quorate.v1.";
 
-/// The calls of the API: those of etcd by the path below `/v3/`, and those of Quorate by the path of the gRPC call, without the first
-/// slash.
+/// The calls of the API: those of etcd by the path below `/v3/`, and those of Quorate by the path of the gRPC call,
+/// without the first slash.
 pub fn calls() -> HashMap<&'static str, MethodDescriptor> {
-    let pool = DescriptorPool::decode(DESCRIPTOR_SET).expect("committed, and read by a test");
+    let pool = &*crate::descriptors::POOL;
     let call = |(path, service, method): &(&'static str, &str, &str)| {
         let service = pool.get_service_by_name(service).expect("the table names real services");
         let method = service.methods().find(|known| known.name() == *method);
@@ -49,8 +46,8 @@ pub fn framed(input: &MessageDescriptor, json: &[u8]) -> Result<Bytes, Status> {
     Ok(frame.freeze())
 }
 
-/// Parses a JSON object. Unknown fields and names of values are ignored in etcd's API, as in etcd. In Quorate's own API they are refused, because a misspelt
-/// condition would make a write unconditional.
+/// Parses a JSON object. Unknown fields and names of values are ignored in etcd's API, as in etcd. In Quorate's own API
+/// they are refused, because a misspelt condition would make a write unconditional.
 ///
 /// # Errors
 /// `InvalidArgument`, with the position and reason.

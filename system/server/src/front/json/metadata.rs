@@ -1,4 +1,5 @@
-//! The metadata of a call, from the headers and the parameters of its request, and back into the headers of its response.
+//! The metadata of a call, from the headers and the parameters of its request, and back into the headers of its
+//! response.
 
 use http::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use http::request::Parts;

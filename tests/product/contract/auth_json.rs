@@ -32,7 +32,7 @@ fn refused_with(answer: &Answer, status: u16, code: i64, text: &str) {
 }
 
 #[tokio::test]
-async fn c64_a_token_opens_the_gateway() {
+async fn c64_a_token_opens_the_json_api() {
     let Realm { cluster, .. } = &realm().await;
     let url = cluster.endpoint(0);
     let login = json!({"name": "rw", "password": "pw"});
@@ -87,7 +87,7 @@ async fn c64_a_token_opens_the_gateway() {
 }
 
 #[tokio::test]
-async fn c44_a_watch_over_the_gateway_is_refused_inside_of_the_stream() {
+async fn c44_a_watch_over_the_json_api_is_refused_inside_of_the_stream() {
     let Realm { cluster, client, .. } = &realm().await;
     let url = cluster.endpoint(0);
     let token = client.login("r", "pw").await.unwrap();

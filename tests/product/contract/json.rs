@@ -184,7 +184,7 @@ async fn pages_of_other_origins_may_call_where_they_are_allowed() {
 }
 
 #[tokio::test]
-async fn the_gateway_can_be_left_out() {
+async fn the_json_api_can_be_left_out() {
     let cluster = Cluster::single(&["--enable-grpc-gateway=false"]).await;
     let answer = post(cluster.endpoint(0), "/v3/kv/range", r#"{"key":"Zm9v"}"#).await;
     assert_eq!(answer.status, 404);

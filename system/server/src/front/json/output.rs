@@ -92,8 +92,9 @@ fn take_message(buffer: &mut BytesMut) -> Option<Bytes> {
     Some(buffer.split_to(length).freeze())
 }
 
-/// Converts the responses of a streaming call: one line `{"result":{…}}` for each, and a last line if the call ends with an
-/// error. An error before the first response is returned like that of a unary call. With `as_events`, each line is the data of a server-sent event.
+/// Converts the responses of a streaming call: one line `{"result":{…}}` for each, and a last line if the call ends
+/// with an error. An error before the first response is returned like that of a unary call. With `as_events`, each line
+/// is the data of a server-sent event.
 pub async fn stream(
     output: MessageDescriptor,
     answer: Response<ResponseBody>,

@@ -26,8 +26,9 @@ pub fn http_status(code: Code) -> StatusCode {
     StatusCode::from_u16(number).expect("these are numbers of three digits")
 }
 
-/// The JSON of an error. etcd 3.7 leaves out `error`, but earlier releases have it and their clients read it. It has the
-/// same text as `message`. Calls of `quorate.v1.Data` add their [`Failure`] in `details`, as grpc-gateway writes it.
+/// The JSON of an error. etcd 3.7 leaves out `error`, but earlier releases have it and their clients read it. It has
+/// the same text as `message`. Calls of `quorate.v1.Data` add their [`Failure`] in `details`, as grpc-gateway writes
+/// it.
 pub fn said(status: &Status) -> serde_json::Value {
     let (message, code) = (status.message(), status.code() as i32);
     let mut said = serde_json::json!({ "error": message, "code": code, "message": message });

@@ -1,4 +1,4 @@
-//! The gateway's paths, below `/v3/`, and the calls behind them.
+//! The paths of the JSON API, below `/v3/`, and the calls behind them.
 
 /// `(path, service, method)`. `KV.RangeStream` has no path, as in etcd.
 pub const PATHS: &[(&str, &str, &str)] = &[

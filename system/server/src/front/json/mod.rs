@@ -1,13 +1,13 @@
-//! The JSON API: every call of etcd's API as a POST under `/v3/`, and every call of both APIs as a POST to the path of the
-//! gRPC call, for instance `/quorate.v1.Data/Get`.
+//! The JSON API: every call of etcd's API as a POST under `/v3/`, and every call of both APIs as a POST to the path of
+//! the gRPC call, for instance `/quorate.v1.Data/Get`.
 //!
 //! One handler serves all calls. It knows the messages by their descriptors and converts between JSON and protobuf by
-//! proto3's rules: bytes in base64, 64-bit integers as strings, fields under their original or camel-case name, defaults
-//! left out. It then makes the call through the router that gRPC clients use, so that every service makes the same checks
-//! for both.
+//! proto3's rules: bytes in base64, 64-bit integers as strings, fields under their original or camel-case name,
+//! defaults left out. It then makes the call through the router that gRPC clients use, so that every service makes the
+//! same checks for both.
 //!
-//! The caller's token is in `Authorization`. Headers and parameters become [`metadata`]. The client's certificate names no user
-//! here.
+//! The caller's token is in `Authorization`. Headers and parameters become [`metadata`]. The client's certificate names
+//! no user here.
 
 mod error;
 mod input;
@@ -33,25 +33,25 @@ use std::collections::HashMap;
 use tonic::Status;
 use transcode::{calls, framed};
 
-/// The body of a call that the gateway makes.
+/// The body of a call that the JSON API makes.
 pub type CallBody = http_body_util::combinators::UnsyncBoxBody<Bytes, Status>;
 
-/// The gateway of a member.
-pub struct Gateway {
+/// The JSON API of a member.
+pub struct JsonApi {
     methods: HashMap<&'static str, MethodDescriptor>,
     /// Most bytes of a message, as protobuf.
     max_message_bytes: usize,
 }
 
-impl Gateway {
-    /// Creates a gateway to all calls of the API.
-    pub fn new(max_message_bytes: usize) -> Gateway {
+impl JsonApi {
+    /// Offers all calls of the API.
+    pub fn new(max_message_bytes: usize) -> JsonApi {
         let mut methods = calls();
         for method in Vec::from_iter(methods.values().cloned()) {
             let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
             methods.extend(Rpc::of_path(&path).map(|rpc| (&rpc.path()[1..], method)));
         }
-        Gateway { methods, max_message_bytes }
+        JsonApi { methods, max_message_bytes }
     }
 
     /// Most bytes of a message as JSON: base64 turns three bytes into four.
@@ -59,8 +59,9 @@ impl Gateway {
         self.max_message_bytes / 3 * 4 + (64 << 10)
     }
 
-    /// Responds to a request. `path` is the part after `/v3/` or, for Quorate's own calls, after the first slash, and `call` makes the call. The conversion of a large response
-    /// reserves memory in `service` and runs in the background.
+    /// Responds to a request. `path` is the part after `/v3/` or, for Quorate's own calls, after the first slash, and
+    /// `call` makes the call. The conversion of a large response reserves memory in `service` and runs in the
+    /// background.
     pub async fn answer<F>(
         &self,
         service: &Service,
@@ -107,7 +108,8 @@ impl Gateway {
         response
     }
 
-    /// Reads the only message of a request. An empty body is an empty message. Anything after the first object is ignored.
+    /// Reads the only message of a request. An empty body is an empty message. Anything after the first object is
+    /// ignored.
     async fn whole(&self, input: &MessageDescriptor, body: RequestBody) -> Result<Bytes, Status> {
         let limit = self.max_json_bytes();
         let collected = Limited::new(body, limit).collect().await.map_err(|error| {

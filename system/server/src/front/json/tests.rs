@@ -6,13 +6,13 @@ use prost_reflect::DescriptorPool;
 use quorate_wire::etcd::DESCRIPTOR_SET;
 use tonic::Code;
 
-fn gateway() -> Gateway {
-    Gateway::new(2 << 20)
+fn json_api() -> JsonApi {
+    JsonApi::new(2 << 20)
 }
 
 fn round(path: &str, text: &str) -> String {
-    let gateway = gateway();
-    let input = gateway.methods[path].input();
+    let json_api = json_api();
+    let input = json_api.methods[path].input();
     let frame = framed(&input, text.as_bytes()).expect(text);
     String::from_utf8(json(&input, frame.slice(5..)).expect(text)).expect("utf-8")
 }
@@ -21,7 +21,7 @@ fn round(path: &str, text: &str) -> String {
 fn every_call_but_range_stream_has_a_path() {
     let pool = DescriptorPool::decode(DESCRIPTOR_SET).expect("decodes");
     let known: Vec<String> =
-        gateway().methods.values().map(|method| method.full_name().to_owned()).collect();
+        json_api().methods.values().map(|method| method.full_name().to_owned()).collect();
     for service in pool.services() {
         for method in service.methods() {
             let name = method.full_name().to_owned();
@@ -48,7 +48,7 @@ fn fields_are_read_under_both_names_and_written_under_one() {
 
 #[test]
 fn nonsense_is_an_invalid_argument() {
-    let input = gateway().methods["kv/range"].input();
+    let input = json_api().methods["kv/range"].input();
     for json in ["{", "[]", "x", r#"{"key":"!"}"#, r#"{"limit":"x"}"#, r#"{"serializable":"x"}"#] {
         let status = parse(&input, json.as_bytes()).expect_err(json);
         assert_eq!(status.code(), Code::InvalidArgument, "{json}: {status:?}");
@@ -56,7 +56,7 @@ fn nonsense_is_an_invalid_argument() {
     assert_eq!(parse(&input, b"{\"key\":").expect_err("cut").message(), "unexpected EOF");
     // Deep nesting is an error and not a stack overflow.
     let deep = "{\"compare\":".repeat(100_000);
-    assert!(parse(&gateway().methods["kv/txn"].input(), deep.as_bytes()).is_err());
+    assert!(parse(&json_api().methods["kv/txn"].input(), deep.as_bytes()).is_err());
 }
 
 #[test]
