@@ -62,7 +62,7 @@ impl Cluster {
         lost.map_or(Ok(()), Err)?;
         let mut response = answer.map_or_else(Status::into_http, framed);
         if let Some(token) = call.token() {
-            let token = HeaderValue::try_from(token).expect("a token is base64");
+            let token = HeaderValue::try_from(token).expect("a session token is base64");
             response.headers_mut().insert(quorate_wire::SESSION_METADATA, token);
         }
         Ok(response)
@@ -84,7 +84,8 @@ impl Cluster {
             || machine.life != life
             || machine.is_disconnected
             || state.has_faults && state.dice.chance(LOST_ANSWERS);
-        // Only writes meet silence. A read would wait for its whole timeout, and no other fault would be tested meanwhile.
+        // Only writes meet silence. A read would wait for its whole timeout, and no other fault would be tested
+        // meanwhile.
         let is_silent = is_lost && is_write && state.dice.below(2) == 0;
         is_lost.then_some(if is_silent { ErrorKind::TimedOut } else { ErrorKind::ConnectionReset })
     }

@@ -122,7 +122,9 @@ impl Node {
         (config, extensions): (Config, Extensions),
     ) {
         let (stop, name) = (self.stop.borrow().clone(), config.name.clone());
-        if let Err(error) = quorate_server::serve(config, &extensions, stop.notified()).await {
+        if let Err(error) =
+            quorate_server::serve(config, &extensions, Box::pin(stop.notified())).await
+        {
             process.world().recorder.count("stops for a disk", 1);
             if !self.may_fail.get() {
                 process
@@ -209,7 +211,8 @@ impl Cluster {
         })
     }
 
-    /// Removes a dead member, adds its successor, and empties its disk. Returns false if the cluster refuses the removal.
+    /// Removes a dead member, adds its successor, and empties its disk. Returns false if the cluster refuses the
+    /// removal.
     pub async fn replace(
         &self,
         Node { computer, next_options, .. }: &Node,

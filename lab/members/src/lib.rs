@@ -1,7 +1,8 @@
 //! Whole members and their clients in one process, with faults from one seed.
 //!
-//! Each member is [`quorate_server::serve`] with the flags of `quorate serve`: its faces, services, host and log. The clients are the Rust client,
-//! with the workloads and judges of `quorate-workloads`. Both take their machine from `quorate-env`, which this crate implements.
+//! Each member is [`quorate_server::serve`] with the flags of `quorate serve`: its faces, services, host and log. The
+//! clients are the Rust client, with the workloads and judges of `quorate-workloads`. Both take their machine from
+//! `quorate-env`, which this crate implements.
 //!
 //! ```
 //! let world = quorate_members::find("whole-strong").expect("a world");
@@ -18,8 +19,9 @@
 //! | state engine | a state in memory, which a sync writes to one file |
 //! | absent | the LSM tree, races inside one step of a thread, TLS, DNS, the audit log, clocks that drift |
 //!
-//! `nemesis.rs` says what each fault of a plan does here. Besides the judges of the workload, three properties hold in every world: no
-//! assertion fails, no member stops without a fault of its disk, and healthy members answer (`availability.rs`).
+//! `nemesis.rs` says what each fault of a plan does here. Besides the judges of the workload, three properties hold in
+//! every world: no assertion fails, no member stops without a fault of its disk, and healthy members answer
+//! (`availability.rs`).
 
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
@@ -66,7 +68,11 @@ const fn world(name: &'static str, workloads: &'static [Workload], loss: Option<
 
 /// All worlds.
 pub static WORLDS: [World; 13] = [
-    world("whole-strong", &[Workload::Default, Workload::Strong], None),
+    world(
+        "whole-strong",
+        &[Workload::Default, Workload::Strong, Workload::Registers, Workload::Strong],
+        None,
+    ),
     world("whole-moves", &[Workload::Moves], Some(Loss::Disk)),
     world("whole-shards", &[Workload::Shards(2)], None),
     world("whole-backups", &[Workload::Backups], None),

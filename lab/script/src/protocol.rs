@@ -6,12 +6,14 @@
 //! | `VERB 1 …` | a request of the protocol to node 1 |
 //! | `journal 1 hold`, `journal 1 sync 1`, `journal 1 release` | holds writes back; makes some durable; makes all durable |
 //! | `crash 1 [survivors=0]`, `restart 1` | a power failure; a restart from the journal |
+//! | `journal 1 keep 2` | puts an older copy of the journal, with its first writes, into a node that is down |
 //! | `inspect 1` | shows the state of a node |
 //! | `expect 1 KEY=VALUE` | fails the story when false |
 //! | `deliver`, `drop`, `advance`, `partition`, … | the network and the time: see `network.rs` |
 //!
-//! Keys of `expect` are `up`, `events` (all events of the node, separated by spaces), `journal` (the number of durable writes), and those of
-//! the protocol. A story also fails when [`Scripted::check`] finds a violation, unless it ends with `violation WORDS`, which expects one.
+//! Keys of `expect` are `up`, `events` (all events of the node, separated by spaces), `journal` (the number of durable
+//! writes), and those of the protocol. A story also fails when [`Scripted::check`] finds a violation, unless it ends
+//! with `violation WORDS`, which expects one.
 
 use crate::network::Shelves;
 use crate::recording::StoryEvent;
@@ -111,6 +113,9 @@ fn act<S: Scripted>(wires: &mut Wires<S>, command: &Command, args: &Args) -> Fal
         ("journal", "hold") => wires.hold(id, true),
         ("journal", "release") => wires.hold(id, false),
         ("journal", "sync") => wires.sync(id, args.word(2).map_or(Ok(1), str::parse)?),
+        ("journal", "keep") if wires.node(id).turn.is_none() => {
+            wires.node(id).journal.truncate(args.word(2)?.parse()?);
+        }
         ("crash", _) => wires.crash(id, args.key("survivors")?.unwrap_or(0)),
         ("restart", _) => wires.restart(id),
         ("inspect", _) => {

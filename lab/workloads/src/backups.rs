@@ -1,11 +1,11 @@
 //! Backups during faults, and a restore of the last one.
 //!
-//! Each client writes growing numbers in one session: to a strong keyspace, to a causal one, to an eventual one, and to two keys of a sharded one in one
-//! transaction. The restored cluster must have what was acknowledged before the backup began, both keys of a transaction or neither, and no
-//! number without the earlier writes of its session.
+//! Each client writes growing numbers in one session: to a strong keyspace, to a causal one, to an eventual one, and to
+//! two keys of a sharded one in one transaction. The restored cluster must have what was acknowledged before the backup
+//! began, both keys of a transaction or neither, and no number without the earlier writes of its session.
 
 use crate::actor::{Actor, Failed};
-use crate::client::{PATIENCE, connect, connect_to, create_keyspace, retry};
+use crate::client::{OPEN_LIMIT, PATIENCE, connect, connect_to, create_keyspace, retry};
 use crate::verdict::Judged;
 use crate::{Backup, Test};
 use quorate_check::history::Value;
@@ -25,9 +25,6 @@ const KEYSPACES: [(&str, KeyspaceKind, u32); 4] = [
     ("eventual", KeyspaceKind::Eventual, 0),
     ("sharded", KeyspaceKind::Strong, 2),
 ];
-
-/// The backup of a leaderless keyspace takes up to 512 round trips, and the slowest links need 100 ms for one.
-const BACKUP_LIMIT: Duration = Duration::from_secs(120);
 
 /// The last acknowledged number of each client in each keyspace.
 type Numbers = BTreeMap<(u16, usize), u64>;
@@ -68,7 +65,7 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     let (urls, mut dice) = (test.urls(), test.dice.fork(u64::MAX));
     let mut attempt = async || {
         let (before, member) = (written.borrow().clone(), dice.below(urls.len() as u64) as usize);
-        let backup = timeout(BACKUP_LIMIT, save(&connect(&urls[member..=member], PATIENCE)?)).await;
+        let backup = timeout(OPEN_LIMIT, save(&connect(&urls[member..=member], PATIENCE)?)).await;
         saved.replace(Some((
             backup.map_err(|_| "no end")?.map_err(|error| error.to_string())?,
             before,

@@ -1,6 +1,7 @@
 //! Consul's sessions: clients take turns at a lock, and abandon other sessions to their time to live.
 //!
-//! The lock must have one holder at a time. An abandoned session must last for its time to live, and must end after it.
+//! The lock must have one holder at a time. A session must last for its time to live after its last renewal, and must
+//! end some time after it.
 
 use crate::actor::{Actor, Failed};
 use crate::client::{PATIENCE, PAUSE, retry};
@@ -73,6 +74,24 @@ impl Clients<'_> {
         unreachable!("a cluster has members")
     }
 
+    /// Renews a session at one member after the other, for longer than it would live without that.
+    async fn renew(&self, id: &str, mut renewed: Instant) {
+        let end = renewed + 5 * TTL / 2;
+        for member in self.members.iter().cycle().take_while(|_| Instant::now() < end) {
+            let asked = Instant::now();
+            match call(member, "PUT", &format!("session/renew/{id}"), "").await {
+                Ok(_) => renewed = asked,
+                Err(why) if why.contains("has ended") && renewed.elapsed() < TTL => {
+                    let complaint = format!("{why}, {:?} after its renewal", renewed.elapsed());
+                    return self.complaints.borrow_mut().push(complaint);
+                }
+                Err(_) => {}
+            }
+            sleep(TTL / 10).await;
+        }
+        self.insist(0, &format!("session/destroy/{id}")).await;
+    }
+
     async fn step(&self, actor: &mut Actor<()>) {
         let (member, begun) = (actor.member.clone(), Instant::now());
         match actor.dice.below(8) {
@@ -131,10 +150,12 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     let probe = probe(members.clone(), async |member: Member| {
         call(&member, "GET", "session/info/00000000-0000-0000-0000-000000000000", "").await
     });
-    let mut judged = test
-        .act(("default", &journal, probe), async |actor| clients.step(actor).await, async {})
-        .await?
-        .judged;
+    let begun = Instant::now();
+    let kept =
+        retry("no session can be created", async || create(&members[0], Some(TTL)).await).await?;
+    let acting =
+        test.act(("default", &journal, probe), async |actor| clients.step(actor).await, async {});
+    let mut judged = tokio::join!(acting, clients.renew(&kept, begun)).0?.judged;
     let ended = retry("abandoned sessions stay", async || {
         sleep(Duration::from_millis(500)).await;
         let all = call(&members[0], "GET", "session/list", "").await?;

@@ -1,10 +1,12 @@
 //! A workload and its judges for each capability of Quorate.
 //!
-//! A workload is a set of clients that use the public API and record what they observe. Its judges then decide whether the cluster has kept its
-//! promises. The [`Cluster`] injects the faults: `quorate chaos` into real processes, and `quorate-members` into simulated ones. The clients take
-//! their clock and their network from `quorate-env`, so they are the same for both.
+//! A workload is a set of clients that use the public API and record what they observe. Its judges then decide whether
+//! the cluster has kept its promises. The [`Cluster`] injects the faults: `quorate chaos` into real processes, and
+//! `quorate-members` into simulated ones. The clients take their clock and their network from `quorate-env`, so they
+//! are the same for both.
 //!
-//! To add a workload, write a file like `serial.rs`, and add it to [`Workload`] and to the worlds of `quorate-members`.
+//! To add a workload, write a file like `registers.rs`, and add it to [`Workload`] and to the worlds of
+//! `quorate-members`.
 
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
@@ -23,8 +25,8 @@ mod eventual;
 mod moves;
 mod redis;
 mod redis_client;
+mod registers;
 mod rights;
-mod serial;
 mod sharded;
 mod streams;
 mod strong;
@@ -37,7 +39,7 @@ use client::data_at;
 use journal::Journal;
 use quorate_base::Dice;
 use quorate_check::history::History;
-use quorate_client::native::KeyspaceInfo;
+use quorate_client::native::{KeyspaceInfo, KeyspaceKind};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -70,6 +72,8 @@ pub enum Workload {
     Eventual,
     /// Registers with compare-and-set on serial keys.
     Serial,
+    /// The same in a strong keyspace, where the client repeats writes under their operation ids.
+    Registers,
     /// Sessions in causal keyspaces.
     Causal,
     /// Appends, subscriptions and a consumer group.
@@ -178,15 +182,16 @@ impl<'a> Test<'a> {
     ///
     /// # Errors
     /// One sentence: the cluster did not serve before or after the faults, or a history cannot be written.
-    pub async fn run(&mut self, workload: Workload) -> Result<Vec<Judged>, String> {
-        let running: Pending<Vec<Judged>> = match workload {
+    pub fn run(&mut self, workload: Workload) -> Pending<'_, Vec<Judged>> {
+        match workload {
             Workload::Default => Box::pin(strong::run(self, "default", async {})),
             Workload::Strong => Box::pin(moves::beside_stalled_watchers(self)),
             Workload::Moves => Box::pin(moves::run(self)),
             Workload::Shards(shards) => Box::pin(sharded::run(self, shards)),
             Workload::Backups => Box::pin(backups::run(self)),
             Workload::Eventual => Box::pin(eventual::run(self)),
-            Workload::Serial => Box::pin(serial::run(self)),
+            Workload::Serial => Box::pin(registers::run(self, KeyspaceKind::Eventual)),
+            Workload::Registers => Box::pin(registers::run(self, KeyspaceKind::Strong)),
             Workload::Causal => Box::pin(causal::run(self)),
             Workload::Streams => Box::pin(streams::run(self)),
             Workload::Discovery => Box::pin(discovery::run(self)),
@@ -194,8 +199,7 @@ impl<'a> Test<'a> {
             Workload::Redis => Box::pin(redis::run(self)),
             Workload::Consul => Box::pin(consul::run(self)),
             Workload::Rights => Box::pin(rights::run(self)),
-        };
-        running.await
+        }
     }
 
     /// The least time between two operations of a client.

@@ -1,19 +1,21 @@
 //! Users that lose their rights: by the revocation of their role, a new password, or their deletion.
 //!
-//! No call that begins after the loss may succeed in the default keyspace. In another keyspace, a member may use its old users for
-//! `--users-max-age`. A key outside of the role is never allowed.
+//! No call that begins after the loss may succeed in the default keyspace. In another keyspace, a member may use its
+//! old users for `--users-max-age`. A key outside of the role is never allowed, and neither is a call without a login.
 
 use crate::actor::{Actor, Failed};
-use crate::client::{PATIENCE, create_keyspace, retry};
+use crate::client::{PATIENCE, PAUSE, connect, create_keyspace, retry};
 use crate::journal::text;
 use crate::verdict::Judged;
 use crate::{PROBE_PATIENCE, Test, probe};
+use futures_util::future::join_all;
 use quorate_check::history::Value;
 use quorate_client::etcd::authpb::{Permission, permission};
 use quorate_client::etcd::etcdserverpb as pb;
 use quorate_client::native::{KeyspaceKind, KeyspaceSettings};
 use quorate_client::{Client, Credentials, Error, Options};
 use quorate_env::Instant;
+use quorate_env::net::Stream;
 use std::cell::RefCell;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -81,7 +83,10 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     for ((name, _), kind) in
         KEYSPACES[1..].iter().zip([KeyspaceKind::Strong, KeyspaceKind::Eventual])
     {
-        create_keyspace(&test.members, name, kind, KeyspaceSettings::default()).await?;
+        // A member that is cut off still serves the eventual keyspace.
+        let one = u32::from(kind == KeyspaceKind::Eventual);
+        let settings = KeyspaceSettings { read: one, write: one, ..Default::default() };
+        create_keyspace(&test.members, name, kind, settings).await?;
     }
     enable(&test.client("default")?)
         .await
@@ -117,6 +122,11 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
             }
         }
     };
+    // Every member has applied the users before a stranger asks it.
+    for url in test.urls() {
+        let data = login(&[url], "lasting", PATIENCE)?.data();
+        retry("the first user cannot read", async || data.get("open").await).await?;
+    }
     let clients = test
         .urls()
         .into_iter()
@@ -125,7 +135,13 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     let probe =
         probe(clients, async |client: Client| client.keyspace("private")?.data().get("open").await);
     let step = async |actor: &mut Actor<_>| step(actor, &users, &complaints).await;
-    let mut judged = test.act(("default", &journal, probe), step, administrator).await?.judged;
+    let urls = test.urls();
+    let others = async {
+        let strangers = join_all(urls.iter().map(|url| intrude(url, &complaints)));
+        let former = join_all(urls.iter().map(|url| outstay(url, &users, &complaints)));
+        tokio::join!(administrator, strangers, former).0
+    };
+    let mut judged = test.act(("default", &journal, probe), step, others).await?.judged;
     judged.push(Judged::of(
         "refused",
         complaints.take(),
@@ -134,7 +150,43 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     Ok(judged)
 }
 
-/// The state of a client is a user with its login. The client keeps them for a while after the user has lost its rights.
+/// Reads at one member without a login, above all as soon as the member has started again.
+async fn intrude(url: &String, complaints: &RefCell<Vec<String>>) {
+    let request =
+        pb::RangeRequest { key: "secret".into(), serializable: true, ..Default::default() };
+    loop {
+        let client = connect(std::slice::from_ref(url), PROBE_PATIENCE).expect("the URL is valid");
+        while Stream::connect(url.trim_start_matches("http://")).await.is_err() {
+            sleep(PAUSE).await;
+        }
+        loop {
+            match client.range(request.clone()).await {
+                Ok(_) => complaints.borrow_mut().push(format!("{url} asks for no login")),
+                Err(Error::Server { .. }) => {}
+                Err(_) => break,
+            }
+            sleep(Duration::from_millis(100)).await;
+        }
+    }
+}
+
+/// Keeps the login of the first user that will lose its rights, at one member.
+async fn outstay(url: &String, users: &Users, complaints: &RefCell<Vec<String>>) {
+    let (keyspace, grace) = KEYSPACES[2];
+    let client = login(std::slice::from_ref(url), "user0", PATIENCE).expect("the URL is valid");
+    let data = client.keyspace(keyspace).expect("the name is valid").data();
+    loop {
+        sleep(Duration::from_millis(500)).await;
+        let lost = users.borrow().iter().find(|(name, _)| name == "user0").and_then(|it| it.1);
+        let since = lost.map(|at| at.elapsed()).filter(|since| *since > grace);
+        if let (Ok(_), Some(since)) = (data.get("open").await, since) {
+            complaints.borrow_mut().push(format!("{url} serves user0 {since:?} after its end"));
+        }
+    }
+}
+
+/// The state of a client is a user with its login. The client keeps them for a while after the user has lost its
+/// rights.
 async fn step(
     actor: &mut Actor<Option<(usize, Client)>>,
     users: &Users,

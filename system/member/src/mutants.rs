@@ -1,7 +1,8 @@
-//! Known bugs of this layer, which tests switch on. A row has the world of `lab/members` in which to search, and the properties that the bug breaks.
+//! Known bugs of this layer, which tests switch on. A row has the world of `lab/members` in which to search, and the
+//! properties that the bug breaks.
 
 quorate_base::mutants! {
-    MEMBER_1120_ROUTE_LEARNS_NOTHING = 1120, "whole-moves", "available",
+    MEMBER_1120_ROUTE_LEARNS_NOTHING = 1120, "whole-strong", "available",
         "The route takes the first replica, although gossip and cancelled calls say that it is silent.";
     MEMBER_1121_SENT_CALL_IS_NOT_APPLIED = 1121, "whole-moves", "linearizable, kept",
         "A forwarded write whose connection breaks is reported as not applied.";
@@ -21,4 +22,6 @@ quorate_base::mutants! {
         "A write that has timed out is reported as not applied.";
     MEMBER_1129_TOKEN_WITHOUT_CUT = 1129, "whole-backups", "restored",
         "A member does not learn the cut that a session token carries.";
+    MEMBER_1130_CALLS_SHARE_A_WINDOW = 1130, "whole-strong", "available, liveness",
+        "Forwarded calls share a small window, so watchers that stop reading block the others.";
 }

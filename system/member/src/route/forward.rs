@@ -1,11 +1,12 @@
 //! Passes calls to members that keep a keyspace, for clients that do not know them.
 //!
-//! A call is forwarded once at most. It keeps its metadata, so tokens work. With TLS, the forwarding member shows its own
-//! certificate, which never counts as the identity of a client: see [`crate::access::caller`]. A client's certificate cannot
-//! be passed on in a way that nobody could forge. A user that only a certificate names is told which members to use.
+//! A call is forwarded once at most. It keeps its metadata, so tokens work. With TLS, the forwarding member shows its
+//! own certificate, which never counts as the identity of a client: see [`crate::access::caller`]. A client's
+//! certificate cannot be passed on in a way that nobody could forge. A user that only a certificate names is told which
+//! members to use.
 //!
-//! Calls of many clients share a connection. Its window for flow control is larger than the windows of all its calls together,
-//! so a client that stops reading stops only its own call.
+//! Calls of many clients share a connection. Its window for flow control is larger than the windows of all its calls
+//! together, so a client that stops reading stops only its own call.
 
 use super::Route;
 use super::link::{connect, until_failed};
@@ -39,8 +40,8 @@ pub fn cut_in(headers: &HeaderMap) -> Option<u64> {
 
 /// How long a connection to another member may take to open.
 const CONNECT: Duration = Duration::from_secs(3);
-/// A connection is closed when the other member has not answered a ping for [`PONG`]. Otherwise a watcher would wait for ever
-/// for a member whose machine is gone.
+/// A connection is closed when the other member has not answered a ping for [`PONG`]. Otherwise a watcher would wait
+/// for ever for a member whose machine is gone.
 const PING: Duration = Duration::from_secs(10);
 const PONG: Duration = Duration::from_secs(5);
 
@@ -48,7 +49,8 @@ const PONG: Duration = Duration::from_secs(5);
 const CALL_WINDOW: u32 = 256 << 10;
 /// The greatest window of HTTP/2.
 const CONNECTION_WINDOW: u32 = i32::MAX as u32;
-/// The most open calls of a connection. They take half of its window at most, because HTTP/2 returns a window in halves.
+/// The most open calls of a connection. They take half of its window at most, because HTTP/2 returns a window in
+/// halves.
 const CALLS_PER_CONNECTION: usize = (CONNECTION_WINDOW / 2 / CALL_WINDOW) as usize;
 
 /// A member that keeps a keyspace. It answers calls like a service of this member.
@@ -68,7 +70,8 @@ impl Route {
     /// Another member that keeps the keyspace and is no read replica. The [`Route`] chooses among them.
     ///
     /// # Errors
-    /// The call cannot be passed on. The error names the cause, and the addresses of the members that keep the keyspace.
+    /// The call cannot be passed on. The error names the cause, and the addresses of the members that keep the
+    /// keyspace.
     pub fn keeper(
         self: &Arc<Route>,
         host: &Host,
@@ -143,7 +146,10 @@ impl Route {
             .executor(quorate_env::Executor)
             .connect_timeout(CONNECT)
             .initial_stream_window_size(CALL_WINDOW)
-            .initial_connection_window_size(CONNECTION_WINDOW)
+            .initial_connection_window_size(match mutant!(MEMBER_1130_CALLS_SHARE_A_WINDOW) {
+                true => 4 * CALL_WINDOW,
+                false => CONNECTION_WINDOW,
+            })
             .http2_keep_alive_interval(PING)
             .keep_alive_timeout(PONG);
         let host = host.clone();

@@ -1,4 +1,7 @@
-//! Serial keys of an eventual keyspace, which must be linearizable registers while their partitions move.
+//! Registers of Quorate's own API, which must be linearizable while they move: serial keys of an eventual keyspace, or
+//! keys of a strong one.
+//!
+//! In a strong keyspace the client repeats writes under their operation ids.
 
 use crate::actor::{Actor, Failed, lossy};
 use crate::client::create_keyspace;
@@ -8,27 +11,31 @@ use crate::verdict::Judged;
 use crate::{Test, probe};
 use quorate_check::history::Value;
 use quorate_client::native::{KeyspaceKind, KeyspaceSettings};
+use quorate_client::{Client, Data};
 
-const KEYSPACE: &str = "serial";
+const KEYSPACE: &str = "registers";
 /// The number of answered operations after which the clients use new keys. Short histories are quick to check.
 const ROUND: u64 = 100;
 
-pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
-    create_keyspace(&test.members, KEYSPACE, KeyspaceKind::Eventual, KeyspaceSettings::default())
-        .await?;
+pub async fn run(test: &mut Test<'_>, kind: KeyspaceKind) -> Result<Vec<Judged>, String> {
+    create_keyspace(&test.members, KEYSPACE, kind, KeyspaceSettings::default()).await?;
     let (journal, weights) =
         (test.journal(0)?, change_weights(test.members.clone(), test.dice.fork(u64::MAX)));
-    let probe = probe(test.each_member(KEYSPACE)?, async |client: quorate_client::Client| {
-        client.data().serial().get("ready").await
-    });
+    let keys = move |client: &Client| match kind {
+        KeyspaceKind::Eventual => client.data().serial(),
+        _ => client.data(),
+    };
+    let all = test.each_member(KEYSPACE)?.iter().map(keys).collect();
+    let probe = probe(all, async |data: Data| data.get("ready").await);
+    let step = async |actor: &mut Actor<()>| step(keys(&actor.client), actor).await;
     let mut judged = test.act((KEYSPACE, &journal, probe), step, weights).await?.judged;
     judged.push(test.check("linearizable", "register", &journal.history()?));
     Ok(judged)
 }
 
-async fn step(actor: &mut Actor<()>) {
+async fn step(data: Data, actor: &mut Actor<()>) {
     let key = format!("{}.{}", actor.journal.acknowledged() / ROUND, actor.dice.below(3));
-    let (data, new) = (actor.client.data().serial(), actor.unique());
+    let new = actor.unique();
     if actor.dice.below(4) == 0 {
         let write = async { Ok(data.put(&key, &new).await.map(|_| Value::Nil)?) };
         return drop(actor.record(("write", &key, text(&*new)), write).await);
