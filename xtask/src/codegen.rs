@@ -74,14 +74,18 @@ fn wire_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../system/wire")
 }
 
-/// All generated files by name, in memory.
-fn generate() -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
+/// The `.proto` files, with their comments.
+pub fn descriptors() -> Result<prost_types::FileDescriptorSet, Box<dyn Error>> {
     let protos = wire_directory().join("proto");
     let mut compiler = protox::Compiler::new([&protos])?;
     compiler.include_imports(true).include_source_info(true);
     compiler.open_files(ROOTS.iter().map(|root| protos.join(root)))?;
-    let descriptors = compiler.file_descriptor_set();
+    Ok(compiler.file_descriptor_set())
+}
 
+/// All generated files by name, in memory.
+fn generate() -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
+    let descriptors = descriptors()?;
     let output = tempfile::tempdir()?;
     let mut config = prost_build::Config::new();
     config.out_dir(output.path());

@@ -11,6 +11,7 @@ mod differ;
 mod fuzz;
 mod mutants;
 mod promises;
+mod reference;
 mod soak;
 mod tidy;
 
@@ -36,8 +37,14 @@ enum Command {
     Fuzz(fuzz::Arguments),
     /// Run everything that takes too long for every change: fault tests, simulations, mutants, differ, fuzz.
     Soak(soak::Arguments),
-    /// Find dead references, long files and functions, and unused dependencies.
-    Tidy,
+    /// Find dead references, long files, functions and lines, and unused dependencies.
+    Tidy {
+        /// Wrap the long lines of Markdown and of comments.
+        #[arg(long)]
+        wrap: bool,
+    },
+    /// Generate the manual's pages of commands, flags, calls and metrics.
+    Reference(reference::Arguments),
     /// Find what a release offered and this build does not: Rust items, commands, flags, calls, routes and metrics.
     Promises(promises::Arguments),
     /// Measure Quorate against another system.
@@ -54,7 +61,8 @@ fn main() -> ExitCode {
         Command::Mutants(arguments) => mutants::run(&arguments),
         Command::Fuzz(arguments) => fuzz::run(&arguments),
         Command::Soak(arguments) => soak::run(&arguments),
-        Command::Tidy => tidy::run(&names()),
+        Command::Tidy { wrap } => tidy::run(&names(), wrap),
+        Command::Reference(arguments) => reference::run(&arguments),
         Command::Promises(arguments) => promises::run(&arguments),
         #[cfg(feature = "bench")]
         Command::Bench(arguments) => bench::run(&arguments),

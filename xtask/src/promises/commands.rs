@@ -1,5 +1,6 @@
 //! Lists the commands of the program with their arguments and flags, from what the program itself prints.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
@@ -10,23 +11,35 @@ use super::{Result, output};
 pub fn listing(program: &Path) -> Result<Listing> {
     let print = |words: &[&str]| output(Command::new(program).env_clear().args(words));
     let mut listing = Listing::default();
-    let mut waiting = vec![String::new()];
-    while let Some(command) = waiting.pop() {
-        let mut words: Vec<&str> = command.split_whitespace().collect();
-        let name = format!("quorate{command}");
-        if words == ["serve"] {
-            settings(&mut listing, &print(&["serve", "--print-config", "--write-out", "json"])?)?;
-            continue;
-        }
-        // The flags that all commands share are what `options` prints.
-        words.extend((words != ["options"]).then_some("-h"));
-        let below = help(&mut listing, &name, &print(&words)?);
-        waiting.extend(below.iter().map(|below| format!("{command} {below}")));
-        if below.iter().any(|below| below == "check perf") {
-            waiting.push(" check datascale".to_owned());
+    for (name, text) in helps(program, "-h")? {
+        match name.as_str() {
+            "quorate serve" => {
+                settings(
+                    &mut listing,
+                    &print(&["serve", "--print-config", "--write-out", "json"])?,
+                )?;
+            }
+            _ => drop(help(&mut listing, &name, &text)),
         }
     }
     Ok(listing)
+}
+
+/// What each command prints with a flag for help, by its name.
+pub fn helps(program: &Path, flag: &str) -> Result<BTreeMap<String, String>> {
+    let (mut helps, mut waiting) = (BTreeMap::new(), vec!["quorate".to_owned()]);
+    while let Some(name) = waiting.pop() {
+        // The flags that all commands share are what `options` prints.
+        let words = name.split(' ').skip(1).chain((name != "quorate options").then_some(flag));
+        let text = output(Command::new(program).env_clear().args(words))?;
+        let below = help(&mut Listing::default(), &name, &text);
+        waiting.extend(below.iter().map(|below| format!("{name} {below}")));
+        if below.iter().any(|below| below == "check perf") {
+            waiting.push("quorate check datascale".to_owned());
+        }
+        helps.insert(name, text);
+    }
+    Ok(helps)
 }
 
 /// Adds the flags of `quorate serve`, which has a parser of its own.

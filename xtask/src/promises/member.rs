@@ -81,8 +81,8 @@ impl Member {
         routes(paths.filter_map(|path| Some((port(path)?, path))))
     }
 
-    /// The metrics, after a write to a keyspace of each kind that `commands` can create.
-    pub fn metrics(&self, commands: &Listing) -> Result<Listing> {
+    /// The page of metrics, after a write to a keyspace of each kind that `commands` can create.
+    pub fn metrics_page(&self, commands: &Listing) -> Result<String> {
         let run = |words: &[&str]| {
             let mut command = Command::new(&self.program);
             command.env_clear().arg(format!("--endpoints=http://{}", self.client));
@@ -95,7 +95,7 @@ impl Member {
                 run(&["put", "key", "value", "--keyspace", kind])?;
             }
         }
-        Ok(metrics(&http(self.client, "GET", "/metrics")?.1))
+        Ok(http(self.client, "GET", "/metrics")?.1)
     }
 
     /// The commands of the port for Redis clients.
@@ -112,7 +112,8 @@ fn send(address: SocketAddr, request: &str) -> Result<TcpStream> {
     Ok(stream)
 }
 
-/// The status and the body of an answer. Requests that can have a body get one that is no JSON, so that calls are refused and not made.
+/// The status and the body of an answer. Requests that can have a body get one that is no JSON, so that calls are
+/// refused and not made.
 fn http(address: SocketAddr, method: &str, path: &str) -> Result<(u16, String)> {
     let body = if method == "GET" { "" } else { "]" };
     let head =
@@ -138,7 +139,8 @@ pub fn routes<'a>(paths: impl Iterator<Item = (SocketAddr, &'a str)>) -> Result<
         let root = asked[1..].split_once('/').map_or(String::new(), |(root, _)| format!("/{root}"));
         for method in ["GET", "POST", "PUT", "DELETE"] {
             let answer = ask(method, &asked)?;
-            // A route can answer 404 too, for a name that it does not find. It then says something else than an unknown path does.
+            // A route can answer 404 too, for a name that it does not find. It then says something else than an unknown
+            // path does.
             let is_served = match answer.0 {
                 404 => {
                     answer != ask(method, &format!("{root}/unknown"))?

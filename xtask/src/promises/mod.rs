@@ -1,16 +1,16 @@
 //! Compares what the releases offered with what this build offers.
 //!
-//! Each release has a folder in `tests/promises` with a [`listing`] for each area: [`rust`] for the crates, [`proto`] for the gRPC API,
-//! [`commands`] for the command line, and [`member`] for routes, metrics and Redis commands. The same code lists this build. It asks
-//! rustdoc and the running program, and reads no sources, so code can move freely.
+//! Each release has a folder in `tests/promises` with a [`listing`] for each area: [`rust`] for the crates, [`proto`]
+//! for the gRPC API, [`commands`] for the command line, and [`member`] for routes, metrics and Redis commands. The same
+//! code lists this build. It asks rustdoc and the running program, and reads no sources, so code can move freely.
 //!
-//! Two releases can contradict each other. `tests/promises/exceptions.txt` has the promises that are broken for this reason. Each must be
-//! in the changelog, and must still be broken.
+//! Two releases can contradict each other. `tests/promises/exceptions.txt` has the promises that are broken for this
+//! reason. Each must be in the changelog, and must still be broken.
 
-mod commands;
+pub mod commands;
 mod crates;
-mod listing;
-mod member;
+pub mod listing;
+pub mod member;
 mod proto;
 mod rust;
 mod signature;
@@ -61,8 +61,7 @@ struct Build {
 pub fn run(arguments: &Arguments) -> Result<()> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let sources = arguments.sources.as_ref().unwrap_or(&root);
-    let program =
-        arguments.program.as_ref().map_or_else(|| build(&root), |it| Ok(it.canonicalize()?))?;
+    let program = program(&root, arguments.program.as_deref())?;
     if let Some(name) = &arguments.record {
         let folder = root.join(RELEASES).join(name);
         if folder.exists() {
@@ -131,7 +130,7 @@ impl Build {
         let proto = proto::listing(&prost_types::FileDescriptorSet::decode(&descriptors[..])?);
         let commands = commands::listing(program)?;
         let member = Member::start(program, &commands)?;
-        let metrics = member.metrics(&commands)?;
+        let metrics = member::metrics(&member.metrics_page(&commands)?);
         Ok(Build { sources: sources.to_owned(), crates, proto, commands, metrics, member })
     }
 
@@ -149,8 +148,8 @@ impl Build {
         ])
     }
 
-    /// A member cannot list its routes. So a new release is asked for the path of each call, and for each text in its sources that could be
-    /// a path or the end of one.
+    /// A member cannot list its routes. So a new release is asked for the path of each call, and for each text in its
+    /// sources that could be a path or the end of one.
     fn possible_routes(&self) -> Result<Listing> {
         let mut paths = Listing::default();
         self.proto
@@ -188,8 +187,11 @@ fn read(release: &Path, area: &str) -> Result<Listing> {
     Ok(Listing::parse(&text))
 }
 
-/// Builds the program, and returns its path.
-fn build(root: &Path) -> Result<PathBuf> {
+/// The path of the program, which is built unless it is given.
+pub fn program(root: &Path, given: Option<&Path>) -> Result<PathBuf> {
+    if let Some(given) = given {
+        return Ok(given.canonicalize()?);
+    }
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or("cargo".into()));
     cargo.current_dir(root).args(["build", "--message-format", "json-render-diagnostics"]);
     let messages = output(cargo.stderr(Stdio::inherit()))?;
@@ -200,7 +202,7 @@ fn build(root: &Path) -> Result<PathBuf> {
 }
 
 /// Runs a command, which must succeed, and returns what it prints.
-fn output(command: &mut Command) -> Result<String> {
+pub fn output(command: &mut Command) -> Result<String> {
     let output =
         command.stdin(Stdio::null()).output().map_err(|error| format!("{command:?}: {error}"))?;
     if !output.status.success() {

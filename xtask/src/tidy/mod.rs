@@ -1,8 +1,8 @@
 //! Finds what reviewers should not have to look for: dead references, long files and functions, unused dependencies.
 //!
-//! Each check is a function from the [`Tree`] of files to its [`Finding`]s. [`references`] and [`links`] read the documents
-//! and the comments, [`lengths`] measures the code, [`dependencies`] compares the manifests with the sources, and
-//! [`layers`] keeps their order.
+//! Each check is a function from the [`Tree`] of files to its [`Finding`]s. [`references`] and [`links`] read the
+//! documents and the comments, [`lengths`] measures the code, [`dependencies`] compares the manifests with the sources,
+//! and [`layers`] keeps their order. [`width`] wraps long lines.
 
 mod dependencies;
 mod layers;
@@ -12,6 +12,7 @@ mod references;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod width;
 
 use std::error::Error;
 use std::fmt;
@@ -43,9 +44,11 @@ impl fmt::Display for Finding {
 }
 
 /// Checks the repository and prints a line for each finding. An error says how many there are.
-pub fn run(commands: &[String]) -> Result<(), Box<dyn Error>> {
-    let tree = Tree::read(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))?;
-    let findings = check(&tree, commands)?;
+pub fn run(commands: &[String], wraps: bool) -> Result<(), Box<dyn Error>> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let tree = Tree::read(&root)?;
+    let mut findings = check(&tree, commands)?;
+    findings.extend(width::check(&root, &tree, wraps)?);
     for finding in &findings {
         println!("{finding}");
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// The endings of files whose text is read. Of all others only the path counts.
-const READ: [&str; 4] = [".rs", ".md", ".toml", ".txt"];
+const READ: [&str; 7] = [".rs", ".md", ".toml", ".txt", ".proto", ".ts", ".tsx"];
 
 /// The files that Git knows or would add, by their paths, with the text of those that are checked.
 pub struct Tree {
@@ -17,27 +17,15 @@ pub struct Tree {
 impl Tree {
     /// Reads the repository at `root`.
     pub fn read(root: &Path) -> Result<Tree, Box<dyn Error>> {
-        let mut git = Command::new("git");
-        git.current_dir(root).args([
-            "ls-files",
-            "-z",
-            "--cached",
-            "--others",
-            "--exclude-standard",
-        ]);
-        let listed = git.output()?;
-        if !listed.status.success() {
-            return Err(String::from_utf8_lossy(&listed.stderr).into_owned().into());
-        }
         let mut files = Vec::new();
-        for path in String::from_utf8(listed.stdout)?.split_terminator('\0') {
-            let file = root.join(path);
+        for path in git(root, &["ls-files", "-z", "--cached", "--others", "--exclude-standard"])? {
+            let file = root.join(&path);
             if !file.is_file() {
                 continue;
             }
             let is_read = READ.iter().any(|ending| path.ends_with(ending));
             let text = if is_read { std::fs::read(&file)? } else { Vec::new() };
-            files.push((path.to_owned(), String::from_utf8_lossy(&text).into_owned()));
+            files.push((path, String::from_utf8_lossy(&text).into_owned()));
         }
         Ok(Tree::of(files))
     }
@@ -79,8 +67,8 @@ impl Tree {
         path.split_once('/').is_some_and(|(first, _)| self.directories.contains(first))
     }
 
-    /// Whether a path ends like this. The path may leave out `src`: `host/lib.rs` stands for `system/host/src/lib.rs`. A `*`
-    /// stands for any characters of a name, `{a,b}` for either, and a name in capitals for any name.
+    /// Whether a path ends like this. The path may leave out `src`: `host/lib.rs` stands for `system/host/src/lib.rs`.
+    /// A `*` stands for any characters of a name, `{a,b}` for either, and a name in capitals for any name.
     pub fn has_ending(&self, path: &str) -> bool {
         if let Some((before, choices, after)) = choices(path) {
             let each = choices.split(',').map(|choice| format!("{before}{choice}{after}"));
@@ -99,6 +87,15 @@ impl Tree {
         };
         self.files.keys().chain(&self.directories).any(ends_so)
     }
+}
+
+/// The paths that a command of Git prints with `-z`.
+pub fn git(root: &Path, words: &[&str]) -> Result<Vec<String>, Box<dyn Error>> {
+    let listed = Command::new("git").current_dir(root).args(words).output()?;
+    if !listed.status.success() {
+        return Err(String::from_utf8_lossy(&listed.stderr).into_owned().into());
+    }
+    Ok(String::from_utf8(listed.stdout)?.split_terminator('\0').map(str::to_owned).collect())
 }
 
 /// Splits `a{b,c}d` into `a`, `b,c` and `d`.

@@ -8,10 +8,11 @@ const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/re
 
 const START: &str = "# Redis commands
 
-Quorate understands these commands of Redis 7. `cargo test -p quorate-resp` compares this page with \
-the table in `system/resp/src/table`; `UPDATE_GOLDENFILES=1` rewrites it.
+Quorate understands these commands of Redis 7. `cargo test -p quorate-resp` compares this page with the table in
+`system/resp/src/table`; `UPDATE_GOLDENFILES=1` rewrites it.
 
-Transactions and `MSETNX` need a [strong database](../coming-from/redis.md#strong-databases). `SETNX` and `SET` with `NX` need one too, or [serial keys](../coming-from/redis.md#serial-keys).
+Transactions and `MSETNX` need a [strong database](../coming-from/redis.md#strong-databases). `SETNX` and `SET` with
+`NX` need one too, or [serial keys](../coming-from/redis.md#serial-keys).
 ";
 
 const GROUPS: [(&str, &str); 8] = [
