@@ -11,6 +11,7 @@ pub mod ctl;
 mod cuts;
 mod eventual;
 mod keyspaces;
+mod manual;
 mod no_mutants;
 mod serve;
 mod sim;
