@@ -94,7 +94,8 @@ pub struct Summary {
     pub audience: Option<Audience>,
 }
 
-/// An app in a transaction. In all methods, the version 0 stands for the newest one, and an empty list of keys for all keys.
+/// An app in a transaction. In all methods, the version 0 stands for the newest one, and an empty list of keys for all
+/// keys.
 pub struct App<'a, 'v> {
     pub(crate) draft: &'a mut Draft<'v>,
     pub(crate) name: &'a str,
@@ -137,7 +138,8 @@ impl<'a, 'v> App<'a, 'v> {
         Ok(Snapshot { version: number, entries, schema: version.schema, audience, staged })
     }
 
-    /// Compares two versions. Without `from`, the first is the newest earlier version in which the keys had other values.
+    /// Compares two versions. Without `from`, the first is the newest earlier version in which the keys had other
+    /// values.
     pub fn diff(&self, from: Option<u64>, to: u64, keys: &[String]) -> Result<Diff, Error> {
         let to = self.resolve(to)?;
         let after = self.load(to)?;
@@ -242,7 +244,7 @@ impl<'a, 'v> App<'a, 'v> {
             0 => Ok(*newest),
             _ if (*oldest..=*newest).contains(&version) => Ok(version),
             _ => Err(Error::NotFound(format!(
-                "app {name:?} has no version {version}: its history has the versions {oldest} to {newest}"
+                "app {name:?} has no version {version}: it has the versions {oldest} to {newest}"
             ))),
         }
     }
@@ -275,7 +277,8 @@ impl Snapshot {
     }
 }
 
-/// The names of up to `limit` apps for which `is_visible` holds, beginning at the app `from`, and the name of the next one.
+/// The names of up to `limit` apps for which `is_visible` holds, beginning at the app `from`, and the name of the next
+/// one.
 pub fn list<V: EngineRead>(
     view: &View<V>,
     from: &str,

@@ -233,7 +233,7 @@ fn rollback(
     if version.release.is_some() {
         return Err(during_release("no roll-back is possible"));
     }
-    let nothing = || Error::NotFound("no version in the history has other values".to_owned());
+    let nothing = || Error::NotFound("no kept version has other values".to_owned());
     let to = match to {
         0 => app.last_different(newest, &version.values, keys)?.ok_or_else(nothing)?,
         _ => app.resolve(to)?,
@@ -316,7 +316,7 @@ fn append(app: &mut App<'_, '_>, version: &Version) -> Result<u64, Error> {
         }
     }
     head.secrets.retain(|_, last| *last >= head.oldest - 1);
-    check_limit("the number of secret keys in the history", head.secrets.len(), MAX_KEYS)?;
+    check_limit("the number of secret keys in all versions", head.secrets.len(), MAX_KEYS)?;
     app.draft.put(head_key(app.name), record::encode(head), 0);
     Ok(head.newest)
 }

@@ -8,11 +8,12 @@ use quorate_store::{
 };
 
 const NO_REVISION: &str = "a sharded keyspace has no revision for all its keys: leave the revision out, or read one shard as KEYSPACE{TAG} or KEYSPACE#NUMBER";
-const NO_ORDER: &str = "revisions of different shards cannot be compared: sort and filter by revisions only among keys with one tag, such as {jobs}";
-const OWN_WRITES: &str = "a transaction in a sharded keyspace cannot access a key after it has written that key: read first, or begin all its keys with one tag, such as {jobs}";
-const NO_LEASES: &str = "a lease belongs to one shard: begin the key with a tag such as {jobs}, and name the keyspace KEYSPACE{jobs} for the lease and for the key";
+const NO_ORDER: &str = "revisions of different shards cannot be compared: sort and filter by revisions only among keys with one hash tag, such as {jobs}";
+const OWN_WRITES: &str = "a transaction in a sharded keyspace cannot access a key after it has written that key: read first, or begin all its keys with one hash tag, such as {jobs}";
+const NO_LEASES: &str = "a lease belongs to one shard: begin the key with a hash tag such as {jobs}, and name the keyspace KEYSPACE{jobs} for the lease and for the key";
 
-/// Refuses what a sharded keyspace cannot do. The result does not depend on the map, so a transaction that works once also works after a move.
+/// Refuses what a sharded keyspace cannot do. The result does not depend on the map, so a transaction that works once
+/// also works after a move.
 pub(crate) fn check(txn: &Txn, locks: &[Lock]) -> Result<(), Error> {
     let is_together = |pair: &[Lock]| {
         let (one, other) = (&pair[0].range, &pair[1].range);
@@ -57,7 +58,8 @@ fn is_unordered(read: &Range) -> bool {
     read.compares_revisions() && !read.range.is_single() && read.range.tag().is_none()
 }
 
-/// True if an operation of a transaction can access a key that an earlier one has written. Only a single shard can run such a transaction.
+/// True if an operation of a transaction can access a key that an earlier one has written. Only a single shard can run
+/// such a transaction.
 pub(crate) fn reads_own_writes(txn: &Txn) -> bool {
     check_branches(txn, true, &mut Vec::new()).is_err()
 }
@@ -109,7 +111,8 @@ impl Planner<'_> {
             list.push(item.clone());
             (part, list.len() - 1)
         };
-        // The map may be old, and a shard checks only that the transaction has all owners of a range. So each part gets every range.
+        // The map may be old, and a shard checks only that the transaction has all owners of a range. So each part gets
+        // every range.
         let asks_owners = range.is_single() || mutant!(SHARD_982_RANGE_ASKS_OLD_OWNERS);
         let shards = if asks_owners { self.map.owners(range) } else { self.shards };
         shards.iter().map(add).collect()
@@ -154,7 +157,8 @@ impl<'a> Plan<'a> {
         Plan { root, parts }
     }
 
-    /// The answer of the transaction, and for each write of each part whether its branch is taken. Each part has one vote.
+    /// The answer of the transaction, and for each write of each part whether its branch is taken. Each part has one
+    /// vote.
     ///
     /// # Errors
     /// A shard has refused a write in a branch that is taken.

@@ -77,10 +77,10 @@ struct Node {
 struct Links {
     /// Its name, such as n2
     name: String,
-    /// Only what it sends to this node
+    /// Only what it sends to this member
     #[arg(long, value_name = "NODE")]
     to: Option<String>,
-    /// Only what it receives from this node
+    /// Only what it receives from this member
     #[arg(long, value_name = "NODE")]
     from: Option<String>,
 }
@@ -89,10 +89,10 @@ struct Links {
 struct Heal {
     /// Its name, such as n2
     name: Option<String>,
-    /// Only what it sends to this node
+    /// Only what it sends to this member
     #[arg(long, value_name = "NODE", requires = "name")]
     to: Option<String>,
-    /// Only what it receives from this node
+    /// Only what it receives from this member
     #[arg(long, value_name = "NODE", requires = "name")]
     from: Option<String>,
 }

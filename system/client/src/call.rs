@@ -207,8 +207,8 @@ impl Client {
     /// still accepts connections. A write sent there gets no response, and must not be sent elsewhere because it may
     /// still be applied. So this check comes before the write.
     ///
-    /// The check asks whom to avoid, because a member that is cut off leaves a write unanswered too. Returns false if the call
-    /// must go on with the next endpoint.
+    /// The check asks whom to avoid, because a member that is cut off leaves a write unanswered too. Returns false if
+    /// the call must go on with the next endpoint.
     pub(crate) async fn check_endpoint(&self, index: usize, attempts: &mut Attempts) -> bool {
         let (picker, options) = (&self.shared.picker, &self.shared.options);
         let (count, slot) = (picker.count(), picker.slot(index));
@@ -382,6 +382,6 @@ pub(crate) fn wants_new_token(error: &Error) -> bool {
 }
 
 fn ascii(token: &str) -> Result<MetadataValue<Ascii>, Error> {
-    let why = "the token has characters outside ASCII";
+    let why = "the login token has characters outside ASCII";
     token.parse().map_err(|_| Error::Settings(why.to_owned()))
 }

@@ -103,6 +103,6 @@ async fn named_shard<'a>(
     };
     index.and_then(|index| catalogue.shards(whole).nth(index as usize)).ok_or_else(|| {
         let last = catalogue.shards(whole).count() - 1;
-        Status::not_found(format!("quorate: keyspace {name:?} has no shard {text:?}: name a tag such as {{jobs}}, or a number from #0 to #{last}"))
+        Status::not_found(format!("quorate: keyspace {name:?} has no shard {text:?}: name a hash tag such as {{jobs}}, or a number from #0 to #{last}"))
     })
 }

@@ -2,7 +2,8 @@
 
 use thiserror::Error;
 
-/// A failed request. The outcome of a write is unknown, unless the variant says that it was not applied. A failed read changed nothing.
+/// A failed request. The outcome of a write is unknown, unless the variant says that it was not applied. A failed read
+/// changed nothing.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum Failure {
     /// Too many requests are waiting; certainly not applied.
@@ -21,7 +22,7 @@ pub enum Failure {
     },
     /// The build of some member cannot read the command; certainly not applied.
     #[error(
-        "it needs builds of level {needed}, and some member is of level {level}: upgrade it first"
+        "it needs builds of feature level {needed}, and some member is of level {level}: upgrade it first"
     )]
     NotCapable {
         /// The level that every member must have.
@@ -75,11 +76,13 @@ pub enum Failure {
     },
     /// A request has passed a cut that this member cannot confirm; certainly not applied.
     #[error(
-        "this member has not heard of the newest cut and cannot reach a quorum: nothing was applied; ask another member, or try again later"
+        "this member has not heard of the newest consistent cut and cannot reach a quorum: nothing was applied; ask another member, or try again later"
     )]
     UnknownCut,
     /// The replicas do not have their states at a cut.
-    #[error("the cut has ended, or its replicas have restarted or moved: begin another cut")]
+    #[error(
+        "the consistent cut has ended, or its replicas have restarted or moved: begin another cut"
+    )]
     CutLost,
     /// A leader is known, but there was no response in time.
     #[error("no answer in time")]

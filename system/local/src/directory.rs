@@ -244,7 +244,7 @@ impl Directory {
                 let (nodes, base) = (wanted.nodes.unwrap_or(3), wanted.base_port.unwrap_or(2379));
                 if u32::from(base) + 10 * u32::from(nodes) > 65536 {
                     return Err(format!(
-                        "--base-port {base} leaves no room for {nodes} nodes: expected at most {}",
+                        "--base-port {base} leaves no room for {nodes} members: expected at most {}",
                         65536 - 10 * u32::from(nodes)
                     ));
                 }

@@ -310,7 +310,7 @@ impl Supervisor {
         let members = &self.cluster.members;
         members.iter().position(|member| member.name == name).ok_or_else(|| {
             let known = members.iter().map(|member| member.name.as_str()).collect::<Vec<_>>();
-            format!("there is no node {name:?}; this cluster has {}", known.join(", "))
+            format!("there is no member {name:?}; this cluster has {}", known.join(", "))
         })
     }
 

@@ -1,4 +1,5 @@
-//! Sessions of `quorate.v1.Data`: reads the token from the metadata of a call, and puts the new token into the metadata of the response.
+//! Sessions of `quorate.v1.Data`: reads the token from the metadata of a call, and puts the new token into the metadata
+//! of the response.
 
 use crate::errors;
 use crate::errors::short;
@@ -14,7 +15,8 @@ use tonic::Status;
 /// The session of a call to a keyspace.
 ///
 /// # Errors
-/// The metadata is invalid, or the name of the keyspace may stand for another keyspace than in the earlier calls of the session.
+/// The metadata is invalid, or the name of the keyspace may stand for another keyspace than in the earlier calls of the
+/// session.
 pub async fn of_call(
     service: &Service,
     keyspace: u64,
@@ -124,6 +126,6 @@ pub fn token(service: &Service, session: &SharedSession) -> String {
 /// Puts the token of a session into the metadata of a response.
 pub fn attach<B>(service: &Service, session: &SharedSession, response: &mut Response<B>) {
     let token = token(service, session);
-    let token = HeaderValue::try_from(token).expect("a token is base64");
+    let token = HeaderValue::try_from(token).expect("a session token is base64");
     response.headers_mut().insert(SESSION_METADATA, token);
 }

@@ -39,7 +39,7 @@ impl Backup for BackupService {
         let level = host.level();
         if level < PARTITION_LEVEL {
             return Err(Status::unimplemented(format!(
-                "quorate: backups of eventual keyspaces need level {PARTITION_LEVEL}, and the cluster has level {level}: upgrade all members"
+                "quorate: backups of eventual keyspaces need feature level {PARTITION_LEVEL}, and the cluster has feature level {level}: upgrade all members"
             )));
         }
         let keyspace = self.0.keyspace(id).await?;
@@ -80,7 +80,8 @@ impl Backup for BackupService {
     }
 }
 
-/// Sends the backup of a strong keyspace. `message` gets a piece, the number of remaining bytes, and the version of etcd.
+/// Sends the backup of a strong keyspace. `message` gets a piece, the number of remaining bytes, and the version of
+/// etcd.
 pub async fn strong<T>(
     mut blobs: Blobs,
     mut pace: Option<Pace>,
@@ -110,7 +111,8 @@ pub async fn strong<T>(
     }
 }
 
-/// Sends the backup of a leaderless keyspace. The next page of entries is read when the client has taken the previous one.
+/// Sends the backup of a leaderless keyspace. The next page of entries is read when the client has taken the previous
+/// one.
 async fn leaderless(
     replicas: &Eventual,
     mut gaps: Option<&mut Gaps>,

@@ -1,4 +1,5 @@
-//! Causal keyspaces on real processes: a session hops between members and clients while the network is cut, and a lost replica is rebuilt.
+//! Causal keyspaces on real processes: a session hops between members and clients while the network is cut, and a lost
+//! replica is rebuilt.
 
 use std::path::Path;
 use std::time::Duration;
@@ -15,7 +16,8 @@ use super::up::Up;
 use crate::redis::client::Redis;
 use crate::support::http::{self, Answer};
 
-/// A local cluster with the causal keyspaces `feed` and `likes`, which are the Redis databases 0 and 1. The members n4 and n5 have no replicas.
+/// A local cluster with the causal keyspaces `feed` and `likes`, which are the Redis databases 0 and 1. The members n4
+/// and n5 have no replicas.
 struct Feed<'a> {
     directory: &'a Path,
     file: Value,
@@ -216,7 +218,7 @@ async fn refuses_bad_input(feed: &Feed<'_>) {
     );
     std::fs::write(feed.directory.join("notes"), "my notes").unwrap();
     for (line, code, why) in [
-        ("get q --session notes", 128, "holds no token"),
+        ("get q --session notes", 128, "holds no session token"),
         ("watch q --session fresh", 128, "--session works with"),
         ("get q --serial", 1, "is causal and has no serial keys"),
         ("get q --read 2", 1, "no reads that compare replicas"),

@@ -312,7 +312,7 @@ fn a_lock_is_held_while_a_command_runs_or_until_it_is_interrupted() {
 fn guards_are_set_shown_and_kept_to() {
     let member = Member::start();
     let said = member.prints("lock guard g/ --by l", "");
-    assert_eq!(said, "writes under g/ now need the token of lock l\n");
+    assert_eq!(said, "writes under g/ now need the fencing token of lock l\n");
     assert_eq!(member.prints("lock guards", ""), "g/, l, nobody, \n");
     let (code, _, error) = member.run(&["put", "g/a", "x"], "");
     assert!(
@@ -328,7 +328,10 @@ fn guards_are_set_shown_and_kept_to() {
     let put = put.replacen("lock l ", "lock l -- ", 1);
     assert_eq!(member.prints(&put, ""), "OK\n");
     assert_eq!(member.prints("get g/a --print-value-only", ""), "x\n");
-    assert_eq!(member.prints("lock unguard g/", ""), "writes under g/ need no token any more\n");
+    assert_eq!(
+        member.prints("lock unguard g/", ""),
+        "writes under g/ need no fencing token any more\n"
+    );
     assert_eq!(member.prints("put g/a y", ""), "OK\n");
     let (code, _, error) = member.run(&["lock", "guard", "g/"], "");
     assert_eq!((code, error.as_str()), (128, "Error: write `quorate lock guard PREFIX --by LOCK`"));

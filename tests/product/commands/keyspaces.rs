@@ -130,7 +130,7 @@ fn a_snapshot_leaves_out_what_it_is_told_to() {
     let save = |words: &[&str]| member.run(&[&["snapshot", "save", &file], words].concat(), "");
     let (code, output, _) = save(&["--without", "stock"]);
     let last = output.lines().last();
-    assert_eq!((code, last), (0, Some("Not in the snapshot, because of --without: stock")));
+    assert_eq!((code, last), (0, Some("Not in the backup, because of --without: stock")));
     let (_, status, _) = member.run(&["snapshot", "status", &file], "");
     assert!(status.contains("orders") && !status.contains("stock"), "{status}");
     for (words, reason) in [

@@ -41,7 +41,8 @@ pub struct Part {
     pub shards: ShardSet,
     /// The compares.
     pub compares: Vec<Compare>,
-    /// The transaction does nothing unless this many first compares hold. A shard refuses it without locks if one of them can never hold again.
+    /// The transaction does nothing unless this many first compares hold. A shard refuses it without locks if one of
+    /// them can never hold again.
     pub required: u32,
     /// The reads. They see the state before the transaction.
     pub reads: Vec<Range>,
@@ -153,7 +154,8 @@ pub enum Step {
     Finish { id: TransactionId, share: Option<Share> },
     /// Deletes a decision that nobody needs any more.
     Forget { id: TransactionId },
-    /// Asks the owner of a key whether a transaction with this operation id was applied. The key is the first one of that transaction.
+    /// Asks the owner of a key whether a transaction with this operation id was applied. The key is the first one of
+    /// that transaction.
     Recall { key: Bytes, operation: OperationId },
 }
 
@@ -222,14 +224,14 @@ impl fmt::Display for ShardError {
         match self {
             ShardError::Locked(_) | ShardError::TooLate(_) => f.write_str("a transaction over several shards holds the keys: try again"),
             ShardError::WrongShard(_) => f.write_str(
-                "this shard does not own all keys of the request: name the whole keyspace, or begin the keys with a tag such as {jobs} and name the keyspace KEYSPACE{jobs}",
+                "this shard does not own all keys of the request: name the whole keyspace, or begin the keys with a hash tag such as {jobs} and name the keyspace KEYSPACE{jobs}",
             ),
             ShardError::Outdated(key) => write!(f, "{key:?} has another version"),
             ShardError::TooLarge(limit) => {
                 write!(f, "the request reads more than {limit} bytes in one shard: set a limit, or scan the keys in pages")
             }
             ShardError::NeedsTag => f.write_str(
-                "in a sharded keyspace, a key with a lease must begin with a tag such as {jobs}, and a guard's prefix and lock with the same tag",
+                "in a sharded keyspace, a key with a lease must begin with a hash tag such as {jobs}, and a guard's prefix and lock with the same hash tag",
             ),
             ShardError::Limit(text) => f.write_str(text),
             ShardError::Count(count) => write!(f, "a keyspace has 1 to {MAX_SHARDS} shards, not {count}"),

@@ -9,12 +9,12 @@ use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::units::parse_number;
 
-/// Compacts the event history
+/// Removes old versions of keys
 #[derive(Debug, Args)]
 #[command(after_help = "Example:
   quorate compaction 1234    revisions before 1234 can no longer be read or watched")]
 pub struct Arguments {
-    /// History before this revision goes
+    /// Versions before this revision are removed
     #[arg(value_name = "REVISION")]
     revision: Vec<OsString>,
     /// Wait until the old revisions are gone from disk

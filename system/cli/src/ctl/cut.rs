@@ -25,7 +25,8 @@ impl Cut {
     pub async fn begin(client: &Client) -> Result<Cut, Error> {
         let mut held = client.cut_begin(CutBeginRequest {}).await?;
         let first = held.message().await.map_err(|status| broken(&status))?;
-        let ended = || broken(&tonic::Status::aborted("the cut has ended before it began"));
+        let ended =
+            || broken(&tonic::Status::aborted("the consistent cut has ended before it began"));
         let CutBeginResponse { header, cut, keyspaces } = first.ok_or_else(ended)?;
         Ok(Cut { number: cut, list: KeyspaceListResponse { header, keyspaces }, _held: held })
     }

@@ -105,7 +105,7 @@ pub async fn run(mut arguments: Arguments, global: &Global) -> Result<(), Failur
     if freshness.is_chosen() {
         if read > 0 || sort.serial {
             return Err(Failure::arguments(
-                "--read and --serial choose a level too: leave --level and --max-staleness out",
+                "--read and --serial choose a consistency level too: leave --level and --max-staleness out",
             ));
         }
         level::get(&mut output, &client, request, freshness).await?;

@@ -36,7 +36,7 @@ pub async fn run(
                 );
             }
             let sentence = format!(
-                "writes under {} now need the token of lock {}",
+                "writes under {} now need the fencing token of lock {}",
                 text(&prefix),
                 text(&lock)
             );
@@ -47,7 +47,7 @@ pub async fn run(
         }
         ("unguard", [prefix], None) => {
             let prefix = prefix.clone().into_vec();
-            let sentence = format!("writes under {} need no token any more", text(&prefix));
+            let sentence = format!("writes under {} need no fencing token any more", text(&prefix));
             let client = super::shards::client_for_name(global, &prefix).await?;
             let request = GuardRemoveRequest { prefix: prefix.into() };
             let answer = client.guard_remove(request).await?;

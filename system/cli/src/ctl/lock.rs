@@ -1,8 +1,9 @@
 //! `lock`: holds a named lock while a command runs or until a signal; it also manages the guards of key prefixes.
 //!
 //! The command finds the lock's key and revision in `ETCD_LOCK_KEY` and `ETCD_LOCK_REV`, as with etcdctl, and the
-//! fencing token in `QUORATE_FENCE` and the keyspace in `QUORATE_KEYSPACE`. `quorate` commands that it starts send this token with every write. Once another
-//! client has the lock, the command can therefore no longer write under a guarded prefix.
+//! fencing token in `QUORATE_FENCE` and the keyspace in `QUORATE_KEYSPACE`. `quorate` commands that it starts send this
+//! token with every write. Once another client has the lock, the command can therefore no longer write under a guarded
+//! prefix.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
@@ -48,7 +49,7 @@ pub struct Arguments {
     /// What follows `--`, taken as it is
     #[arg(last = true, value_name = "COMMAND")]
     rest: Vec<OsString>,
-    /// timeout for session
+    /// The seconds for which the lock outlives a holder that has died
     #[arg(long, default_value_t = 10)]
     ttl: i64,
     /// The lock that guards the prefix, with `lock guard`
@@ -197,7 +198,8 @@ pub async fn run_command(
         .envs(global.keyspace()?.map(|keyspace| ("QUORATE_KEYSPACE", keyspace)))
         .spawn();
     let mut child = child.map_err(|error| not_started(&command[0], &error))?;
-    // A signal to the process group, such as Ctrl-C, reaches the command too. The lock is held until the command has ended.
+    // A signal to the process group, such as Ctrl-C, reaches the command too. The lock is held until the command has
+    // ended.
     let _signals = tokio::spawn(interrupted());
     let tied = child.id().filter(|_| is_tied).and_then(|id| Pid::from_raw(id.try_into().ok()?));
     let warn = async {

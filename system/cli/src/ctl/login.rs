@@ -16,7 +16,7 @@ pub struct Login {
     /// The password, if --user does not contain it
     #[arg(long, global = true, env = "ETCDCTL_PASSWORD", hide_env = true)]
     password: Option<String>,
-    /// A token to send instead of a name and a password
+    /// A login token to send instead of a name and a password
     #[arg(long, global = true, env = "ETCDCTL_AUTH_JWT_TOKEN", hide_env = true)]
     auth_jwt_token: Option<String>,
 }

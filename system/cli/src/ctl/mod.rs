@@ -128,7 +128,7 @@ enum Command {
     Top(top::Arguments),
     /// Health, status and hash of each member
     Endpoint(endpoint::Arguments),
-    /// Saves, checks and restores a copy of the whole store
+    /// Saves, checks and restores backups
     #[command(subcommand)]
     Snapshot(snapshot::Command),
     /// Checks sums and other invariants in one consistent state of the cluster

@@ -17,10 +17,12 @@ static SESSION: OnceLock<Session> = OnceLock::new();
 /// The flags of a session.
 #[derive(Debug, Clone, Args)]
 pub struct Flags {
-    /// For commands on keys: a file with the token of a session, which is created if it is missing. The session never sees an older state than before
+    /// For commands on keys: a file with a session token, which is created if it is missing. The session never sees an
+    /// older state than before
     #[arg(long, global = true, value_name = "FILE")]
     session: Option<PathBuf>,
-    /// What the session asks for: some of read-your-writes, monotonic-reads, monotonic-writes, writes-follow-reads [default: all]
+    /// What the session asks for: some of read-your-writes, monotonic-reads, monotonic-writes, writes-follow-reads
+    /// [default: all]
     #[arg(long, global = true, value_name = "NAMES", requires = "session")]
     guarantees: Option<Guarantees>,
 }
@@ -39,7 +41,8 @@ pub fn data(client: &Client) -> Data {
 }
 
 impl Flags {
-    /// Runs a command in the session of the file, if there is one. `is_on_keys` says whether the command can use a session.
+    /// Runs a command in the session of the file, if there is one. `is_on_keys` says whether the command can use a
+    /// session.
     ///
     /// # Errors
     /// The command has failed, or the file cannot be used.
@@ -89,7 +92,7 @@ fn open(path: &Path) -> Result<(File, SessionToken), String> {
     Ok((
         file,
         token.map_err(
-            |_| "it holds no token: name another file, or delete this one to begin a new session",
+            |_| "it holds no session token: name another file, or delete this one to begin a new session",
         )?,
     ))
 }

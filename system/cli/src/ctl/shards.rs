@@ -32,7 +32,7 @@ pub async fn client_for_name(global: &Global, name: &[u8]) -> Result<Client, Fai
     let Some(tag) = tag(name) else {
         let (keyspace, name) = (whole.name, String::from_utf8_lossy(name));
         return Err(Failure::arguments(format!(
-            "keyspace {keyspace:?} has shards, so the name must begin with a tag, which keeps its keys in one shard: write '{{{name}}}'"
+            "keyspace {keyspace:?} has shards, so the name must begin with a hash tag, which keeps its keys in one shard: write '{{{name}}}'"
         )));
     };
     shard(&client, &format!("{}{}", whole.name, String::from_utf8_lossy(tag)))
@@ -73,7 +73,8 @@ pub fn groups(keyspaces: &[KeyspaceInfo]) -> Vec<KeyspaceInfo> {
     keyspaces.iter().flat_map(groups_of).collect()
 }
 
-/// Waits until the last change of the number of shards has passed all keys, and shows its progress. Returns the keyspace.
+/// Waits until the last change of the number of shards has passed all keys, and shows its progress. Returns the
+/// keyspace.
 pub async fn await_move(client: &Client, name: &str) -> Result<KeyspaceInfo, Failure> {
     let mut progress = Progress::new();
     loop {
@@ -108,7 +109,7 @@ pub fn pinned(sharding: &Sharding) -> Option<String> {
     let more = if sharding.pinned_tags.len() > 5 { ", ..." } else { "" };
     let tags = tags.collect::<Vec<_>>().join(", ");
     (!tags.is_empty()).then(|| {
-        format!("these tags move when they have no leases and guards any more: {tags}{more}")
+        format!("these hash tags move when they have no leases and guards any more: {tags}{more}")
     })
 }
 

@@ -78,7 +78,9 @@ async fn run(global: &Global) -> Result<(), Failure> {
 
 async fn ask(client: Client) -> Suspicions {
     client.gossip_suspicion(GossipSuspicionRequest {}).await.map_err(|error| match error.code() {
-        Some(Code::Unimplemented) => "gossip needs a build of Quorate with level 7".to_owned(),
+        Some(Code::Unimplemented) => {
+            "gossip needs a build of Quorate with feature level 7".to_owned()
+        }
         _ => error.to_string(),
     })
 }

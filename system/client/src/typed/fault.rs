@@ -35,7 +35,9 @@ pub enum Fault {
     #[error("another client has changed the key: read it again")]
     Conflict,
     /// The member has served the call at a lower level than the type promises.
-    #[error("the call needs the level {needed}, and the member has answered with {served:?}")]
+    #[error(
+        "the call needs the consistency level {needed}, and the member has answered with {served:?}"
+    )]
     WeakerLevel {
         /// The name of the level in the type.
         needed: &'static str,
@@ -71,7 +73,8 @@ pub enum WriteFault {
     /// The write may have been applied, or may still be.
     #[error("applied or not: {0}")]
     Unknown(Fault),
-    /// The write was applied, but at a [weaker level](Fault::WeakerLevel): somebody has replaced the keyspace by one of another kind.
+    /// The write was applied, but at a [weaker level](Fault::WeakerLevel): somebody has replaced the keyspace by one of
+    /// another kind.
     #[error("applied: {0}")]
     Applied(Fault),
 }

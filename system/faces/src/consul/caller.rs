@@ -1,7 +1,7 @@
 //! Who calls, and which rights the caller has.
 //!
-//! A write checks the caller's right on the keys that the request names. The member then commits under its own name, because the
-//! commit also has keys that clients need no right on, such as tombstones.
+//! A write checks the caller's right on the keys that the request names. The member then commits under its own name,
+//! because the commit also has keys that clients need no right on, such as tombstones.
 
 use super::Call;
 use super::reply::{Failed, Replied};
@@ -34,8 +34,8 @@ pub enum Credentials {
     Certificate(Option<PeerIdentity>),
 }
 
-/// For each user, a digest of the last right password together with its stored hash. Clients send the password with every
-/// request, and bcrypt is too slow for that.
+/// For each user, a digest of the last right password together with its stored hash. Clients send the password with
+/// every request, and bcrypt is too slow for that.
 #[derive(Default)]
 pub struct Passwords(Mutex<BTreeMap<String, [u8; 32]>>);
 
@@ -46,7 +46,8 @@ impl Passwords {
 }
 
 impl Credentials {
-    /// Finds the credentials. A token with a colon is a name and a password, because Consul's clients cannot renew a token.
+    /// Finds the credentials. A token with a colon is a name and a password, because Consul's clients cannot renew a
+    /// token.
     pub fn of(headers: &HeaderMap, query: &Query, certified: Option<PeerIdentity>) -> Credentials {
         let header = |name| str::from_utf8(headers.get(name)?.as_bytes()).ok();
         let scheme = |name: &str| {
@@ -129,7 +130,7 @@ fn refusal(known: &Known, status: &Status, range: &KeyRange, right: Right) -> Fa
 }
 
 fn unidentified() -> Failed {
-    denied("send USER:PASSWORD or a valid token of Quorate as the token")
+    denied("send USER:PASSWORD or a valid login token of Quorate as Consul's token")
 }
 
 /// Checks a right by the users of a view.
@@ -149,7 +150,8 @@ pub fn check(
 }
 
 impl Call<'_> {
-    /// Carries the request out. A blocking query ends with its caller's login. A write runs to its end, so that its outcome is known.
+    /// Carries the request out. A blocking query ends with its caller's login. A write runs to its end, so that its
+    /// outcome is known.
     pub(super) async fn while_logged_in(&self, method: &Method) -> Replied {
         let answer = std::pin::pin!(self.carry_out());
         let may_wait = method == Method::GET && self.query.has("index");
@@ -204,7 +206,8 @@ pub async fn commit<T>(
     mut change: impl FnMut(&mut Draft<'_>) -> Result<T, Error>,
 ) -> Result<(T, i64), Failed> {
     let checked = |draft: &mut Draft<'_>| {
-        // The member may have learned only now that authentication is on, and a change without writes never reaches the log.
+        // The member may have learned only now that authentication is on, and a change without writes never reaches the
+        // log.
         let is_unchecked = caller.user == User::Nobody && service.view().auth().enabled();
         if is_unchecked { Err(unidentified()) } else { Ok(change(draft)?) }
     };

@@ -13,7 +13,8 @@ const MAX_FENCES: usize = 64;
 /// The fencing tokens in a request.
 ///
 /// # Errors
-/// When a value is not a token, or there are too many. Ignoring it would let a write pass that its client wanted fenced.
+/// When a value is not a token, or there are too many. Ignoring it would let a write pass that its client wanted
+/// fenced.
 pub fn of_request(metadata: &MetadataMap) -> Result<Vec<Fence>, Status> {
     let mut fences = Vec::new();
     for value in metadata.get_all(fence::METADATA) {
@@ -24,7 +25,7 @@ pub fn of_request(metadata: &MetadataMap) -> Result<Vec<Fence>, Status> {
         let read = fence::read(text).map_err(refuse)?;
         fences.extend(read.into_iter().map(|(lock, token)| Fence { lock, token }));
         if fences.len() > MAX_FENCES {
-            return Err(refuse(format!("more than {MAX_FENCES} tokens, the limit")));
+            return Err(refuse(format!("more than {MAX_FENCES} fencing tokens, the limit")));
         }
     }
     Ok(fences)
@@ -33,7 +34,7 @@ pub fn of_request(metadata: &MetadataMap) -> Result<Vec<Fence>, Status> {
 /// The response that gives the caller its fencing token.
 pub fn with_token<T>(answer: T, lock: &[u8], token: i64) -> Response<T> {
     let mut response = Response::new(answer);
-    let value = fence::write(lock, token).parse().expect("a token is written in ASCII");
+    let value = fence::write(lock, token).parse().expect("a fencing token is written in ASCII");
     response.metadata_mut().insert(fence::METADATA, value);
     response
 }

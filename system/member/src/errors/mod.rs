@@ -1,5 +1,5 @@
-//! The errors of this server, with etcd's texts and codes. Clients look the text up, and a wrong code would change what they
-//! retry. Every error text of the server is in this file.
+//! The errors of this server, with etcd's texts and codes. Clients look the text up, and a wrong code would change what
+//! they retry. Every error text of the server is in this file.
 
 mod store;
 
@@ -166,7 +166,7 @@ errors! {
         "quorate: a condition is empty: set version, value or exists";
     /// A condition, level or staleness at an operation of a transaction.
     terms_of_operation = InvalidArgument,
-        "quorate: an operation of a transaction has a level, a staleness or a condition of its own: set them for the transaction";
+        "quorate: an operation of a transaction has a consistency level, a staleness or a condition of its own: set them for the transaction";
     /// Keys of which none can exist.
     no_keys = InvalidArgument,
         "quorate: no key can match: end must be above start and prefix, and key must be within them";
@@ -188,7 +188,7 @@ pub fn message_too_large(bytes: usize, limit: usize) -> Status {
 pub fn no_room_to_delete(moved: u64, needed: u64, free: u64) -> Status {
     let [moved, needed, free] = [moved, needed, free].map(|bytes| bytes >> 20);
     Status::resource_exhausted(format!(
-        "quorate: this delete writes {moved} MiB once more, into history, which needs {needed} MiB of free \
+        "quorate: this delete writes {moved} MiB once more, as old versions, which needs {needed} MiB of free \
          disk, and {free} MiB are free: delete fewer keys at once and compact in between"
     ))
 }
@@ -319,7 +319,8 @@ pub fn eventual_keyspace(name: &str, kind: &str) -> Status {
     ))
 }
 
-/// This member may lack changes of users and roles, and serves no other keyspace than the default one until it has them.
+/// This member may lack changes of users and roles, and serves no other keyspace than the default one until it has
+/// them.
 pub fn users_outdated(limit: std::time::Duration) -> Status {
     Status::unavailable(format!(
         "quorate: this member has not reached a majority of the members for {limit:?}, so it may not know the newest users \

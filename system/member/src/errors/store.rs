@@ -124,15 +124,15 @@ pub fn invalid(error: &ValidationError) -> Status {
 }
 
 /// The refusal of a write without the current fencing token. Its metadata has the same facts for programs:
-/// `quorate-fence-current` is the lock with its current token (0 when nobody holds the lock), and `quorate-fence-prefix`
-/// the guarded prefix.
+/// `quorate-fence-current` is the lock with its current token (0 when nobody holds the lock), and
+/// `quorate-fence-prefix` the guarded prefix.
 fn fenced(refusal: &Fenced) -> Status {
     let Fenced { guard, current, given } = refusal;
     let name = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (prefix, lock) = (name(&guard.prefix), name(&guard.lock));
     let carries = match given {
-        Some(token) => format!("the request carries the token {token}"),
-        None => "the request carries no token of it".to_owned(),
+        Some(token) => format!("the request carries the fencing token {token}"),
+        None => "the request carries no fencing token of it".to_owned(),
     };
     let (holds, way_out) = match (current, given) {
         (None, _) => ("nobody holds it".to_owned(), "take the lock first"),

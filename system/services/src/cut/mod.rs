@@ -1,5 +1,5 @@
-//! `quorate.v1.Cut`: begins cuts, and finds the state of a keyspace at a cut. `scan.rs` reads keys from it, `shard.rs` adds the unfinished transactions of
-//! shards, and `pace.rs` slows long reads down.
+//! `quorate.v1.Cut`: begins cuts, and finds the state of a keyspace at a cut. `scan.rs` reads keys from it, `shard.rs`
+//! adds the unfinished transactions of shards, and `pace.rs` slows long reads down.
 
 pub mod pace;
 mod scan;
@@ -26,7 +26,8 @@ use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Response, Status};
 
-/// The most cuts that one member holds for the role root, and the most that it holds for all other users. Pins keep memory and files in use.
+/// The most cuts that one member holds for the role root, and the most that it holds for all other users. Pins keep
+/// memory and files in use.
 const MAX_CUTS: usize = 8;
 
 /// How long a user without the role root may hold a cut.
@@ -80,7 +81,9 @@ impl Reader {
     pub async fn source(&self, keyspace: &Keyspace, cut: u64) -> Result<Source, Status> {
         let (host, group) = (&self.service.host, GroupId(keyspace.id));
         if !(1..=host.cut()).contains(&cut) {
-            let why = format!("quorate: there is no cut {cut}: quorate.v1.Cut/Begin begins one");
+            let why = format!(
+                "quorate: there is no consistent cut {cut}: quorate.v1.Cut/Begin begins one"
+            );
             return Err(Status::invalid_argument(why));
         }
         if let Some(replicas) = host.eventual(group) {
@@ -174,13 +177,13 @@ impl Cut for CutService {
         let level = service.host.level();
         if level < CUT_LEVEL {
             return Err(Status::unimplemented(format!(
-                "quorate: cuts need level {CUT_LEVEL}, and the cluster has level {level}: upgrade all members"
+                "quorate: consistent cuts need feature level {CUT_LEVEL}, and the cluster has feature level {level}: upgrade all members"
             )));
         }
         let is_root = service.may_manage(&known, &service.view()).is_ok();
         let Ok(permit) = self.free[usize::from(is_root)].clone().try_acquire_owned() else {
             return Err(Status::resource_exhausted(format!(
-                "quorate: this member holds {MAX_CUTS} cuts, which is the limit: wait until a backup or a check has ended"
+                "quorate: this member holds {MAX_CUTS} consistent cuts, which is the limit: wait until a backup or a check has ended"
             )));
         };
         let cut = service.host.begin_cut().await.map_err(|failure| errors::failed(&failure))?;

@@ -16,7 +16,7 @@ use crate::ctl::units::parse_duration;
   quorate config history                   # who changed what, and when
   quorate config rollback                  # undoes the last change")]
 pub struct Arguments {
-    /// The app: a named set of keys with its own history
+    /// The app: a named set of keys with its own versions
     #[arg(long, short, global = true, env = "QUORATE_APP", default_value = "default")]
     pub app: String,
     #[command(subcommand)]
@@ -80,7 +80,7 @@ pub enum Command {
         #[command(flatten)]
         read: ReadFlags,
     },
-    /// Removes keys, or a whole app with its history
+    /// Removes keys, or a whole app with its versions
     #[command(
         after_help = "Examples:\n  quorate config delete LOG\n  quorate config delete --app web --all"
     )]
@@ -88,7 +88,7 @@ pub enum Command {
         /// The keys to remove
         #[arg(required_unless_present = "all")]
         keys: Vec<String>,
-        /// Delete the app with its history; this cannot be rolled back
+        /// Delete the app with all its versions; this cannot be rolled back
         #[arg(long, conflicts_with_all = ["keys", "instances", "percent", "comment"])]
         all: bool,
         #[command(flatten)]
@@ -178,7 +178,7 @@ Examples:
 
 #[derive(Debug, Args)]
 pub struct ChangeFlags {
-    /// The reason for the change, for the history
+    /// The reason for the change, which `config history` shows
     #[arg(long, short = 'm')]
     pub comment: Option<String>,
     /// Fail with exit code 7 unless this is the newest version (0: the app must not exist)
@@ -228,7 +228,8 @@ pub struct RunFlags {
     /// Also write each key as a file in this directory, until the program ends
     #[arg(long)]
     pub dir: Option<PathBuf>,
-    /// On a change, replace the files and send this signal instead of restarting the program (NONE: only replace the files)
+    /// On a change, replace the files and send this signal instead of restarting the program (NONE: only replace the
+    /// files)
     #[arg(long, requires = "dir", ignore_case = true)]
     pub signal: Option<Reload>,
     /// How long the program may take to end at a restart, before it is killed

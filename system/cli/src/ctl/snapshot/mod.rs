@@ -19,11 +19,11 @@ use super::global::Global;
 /// The commands below `snapshot`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Stores a snapshot of the cluster's keyspaces to a given file
+    /// Saves a backup of the cluster's keyspaces to a file
     Save(save::Arguments),
-    /// Checks a snapshot file and tells what is in it
+    /// Checks a backup file and tells what is in it
     Status(status::Arguments),
-    /// Makes the data directory of a new member out of a snapshot file
+    /// Makes the data directory of a new member out of a backup file
     Restore(Box<restore::Arguments>),
 }
 

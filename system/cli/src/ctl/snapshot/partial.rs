@@ -105,9 +105,7 @@ impl Partial {
         if !std::mem::take(&mut self.sum).matches() {
             let reason =
                 "the SHA-256 at its end does not match: it was cut short or changed on the way";
-            return Err(format!(
-                "the snapshot is damaged ({reason}); nothing was saved, try again"
-            ));
+            return Err(format!("the backup is damaged ({reason}); nothing was saved, try again"));
         }
         if let Some(increment) = self.increment.take() {
             self.write(&increment.finish()?)?;

@@ -28,11 +28,11 @@ each with its own --name, --data-dir and --initial-advertise-peer-urls, and all 
 restored differently refuse each other. Then start each member with `quorate serve`. Whoever restores one file twice gives
 the second cluster another --initial-cluster-token.
 
-FILE is a snapshot of Quorate or of etcd 3.4 to 3.7 (`etcdctl snapshot save`): keys, their history down to the last
+FILE is a backup of Quorate or of etcd 3.4 to 3.7 (`etcdctl snapshot save`): keys, their history down to the last
 compaction, leases, users and roles come along, and whether access control is on.
 
-A snapshot of several keyspaces restores all of them with their settings, or those that --keyspace names. Users and roles
-belong to the default one. A snapshot of one strong keyspace becomes the default keyspace of the new cluster.
+A backup of several keyspaces restores all of them with their settings, or those that --keyspace names. Users and roles
+belong to the default one. A backup of one strong keyspace becomes the default keyspace of the new cluster.
 An increment needs the earlier files of its chain, in its own directory or where they were when it was saved.
 
 Examples:
@@ -46,7 +46,7 @@ Examples:
   quorate snapshot restore backup.db --keyspace orders --as-default --data-dir orders-data"
 )]
 pub struct Arguments {
-    /// The snapshot to restore
+    /// The backup to restore
     #[arg(value_name = "FILE")]
     file: Vec<OsString>,
     /// The new data directory; must not exist yet, or be empty [default: NAME.quorate]

@@ -3,8 +3,9 @@
 //! The copy is written to `FILE.part`, checked against the SHA-256 at the end of each stream, synced, and only then
 //! renamed. A file with the final name is therefore complete, even after a power failure.
 //!
-//! The backup of one strong keyspace is a file of the format that a member streams, which etcdctl saves as well. The backups of
-//! several keyspaces are together in one file (`quorate_host::backup`). An eventual keyspace always needs such a file, for its settings.
+//! The backup of one strong keyspace is a file of the format that a member streams, which etcdctl saves as well. The
+//! backups of several keyspaces are together in one file (`quorate_host::backup`). An eventual keyspace always needs
+//! such a file, for its settings.
 //!
 //! Several keyspaces are read at one cut, if the cluster's level allows it.
 
@@ -36,7 +37,7 @@ use crate::ctl::output::Format;
 /// Arguments of `snapshot save`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Saves all keyspaces, or those that --keyspace names. They are saved at one cut: the file has every write that was
+    after_help = "Saves all keyspaces, or those that --keyspace names. They are saved at one consistent cut: the file has every write that was
 acknowledged before, and with each write everything that its session had read and written. Clients go on meanwhile.
 Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
 A keyspace without a quorum cannot be saved: --without saves the others. --data-dir saves strong keyspaces only.
@@ -56,13 +57,14 @@ Examples:
 There is no time limit unless --command-timeout gives one."
 )]
 pub struct Arguments {
-    /// Where to put the snapshot; a file of that name is replaced when the new one is complete
+    /// Where to put the backup; a file of that name is replaced when the new one is complete
     #[arg(value_name = "FILE")]
     file: Vec<OsString>,
-    /// Save all keyspaces at one cut, or fail; without it, a cluster with older builds saves one keyspace after the other
+    /// Save all keyspaces at one consistent cut, or fail; without it, a cluster with older builds saves one keyspace
+    /// after the other
     #[arg(long)]
     all: bool,
-    /// Save only what differs from this earlier snapshot, which a restore then needs too
+    /// Save only what differs from this earlier backup, which a restore then needs too
     #[arg(long, value_name = "EARLIER")]
     since: Option<PathBuf>,
     /// Read a stopped member's data directory instead of asking a running one; needs room for a copy of it beside FILE
@@ -97,12 +99,13 @@ impl Wanted {
         }
     }
 
-    /// The line about keyspaces that are missing for this reason. An operator who named keyspaces does not expect others.
+    /// The line about keyspaces that are missing for this reason. An operator who named keyspaces does not expect
+    /// others.
     pub fn misses<'a>(&self, why: &str, names: impl Iterator<Item = &'a String>) -> Option<String> {
         let is_expected = |name: &&String| self.named.is_empty() && self.has(name);
         let names: Vec<&str> = names.filter(is_expected).map(String::as_str).collect();
         let list = names.join(", ");
-        (!names.is_empty()).then(|| format!("Not in the snapshot, because {why}: {list}"))
+        (!names.is_empty()).then(|| format!("Not in the backup, because {why}: {list}"))
     }
 
     /// How to save the others although this keyspace cannot be saved.
@@ -115,7 +118,7 @@ impl Wanted {
     /// The line about the keyspaces in --without.
     pub fn leaves_out(&self) -> Option<String> {
         let list = self.without.join(", ");
-        (!list.is_empty()).then(|| format!("Not in the snapshot, because of --without: {list}"))
+        (!list.is_empty()).then(|| format!("Not in the backup, because of --without: {list}"))
     }
 }
 
@@ -152,7 +155,7 @@ pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
     save_stopped(path.to_owned(), data_dir, wanted, global).await
 }
 
-/// Checks the snapshot in --since, against which an increment is saved at `path`.
+/// Checks the backup in --since, against which an increment is saved at `path`.
 fn open_base(since: &Path, path: &Path) -> Result<Base, Failure> {
     let mut progress = Progress::new();
     let base = Base::open(since, &mut |done, all| {
@@ -270,9 +273,10 @@ impl Saving<'_> {
                 report.lines.push(NO_CUT.to_owned());
                 Ok(report)
             }
-            Err(error) => {
-                Err(not_saved(&error, format!("cannot begin a cut: {}", describe(&error))))
-            }
+            Err(error) => Err(not_saved(
+                &error,
+                format!("cannot begin a consistent cut: {}", describe(&error)),
+            )),
         }
     }
 
@@ -281,7 +285,7 @@ impl Saving<'_> {
         let origin = self.base.map(|base| base.origin.clone()).unwrap_or_default();
         if origin.cluster != 0 && origin.cluster != cluster {
             return Err(format!(
-                "the snapshot in --since comes from cluster {:x}, and this is cluster {cluster:x}: save a whole snapshot",
+                "the backup in --since comes from cluster {:x}, and this is cluster {cluster:x}: save a whole backup",
                 origin.cluster
             ));
         }
@@ -340,7 +344,7 @@ impl Saving<'_> {
                 },
                 // No other keyspace can be saved either.
                 Some(Code::PermissionDenied) => {
-                    let why = format!("{}: a snapshot needs the role root", describe(&refusal));
+                    let why = format!("{}: a backup needs the role root", describe(&refusal));
                     return Err(failed(why).into());
                 }
                 _ => return Err(not_saved(&refusal, cannot(keyspace, &describe(&refusal)))),
@@ -379,11 +383,10 @@ fn not_saved(error: &Error, message: String) -> NotSaved {
 }
 
 /// What a cluster without cuts has done.
-const NO_CUT: &str =
-    "The keyspaces were saved one after the other, because a cut needs level 10 on all members";
+const NO_CUT: &str = "The keyspaces were saved one after the other, because a consistent cut needs feature level 10 on all members";
 
 /// Why a cluster does not save its eventual keyspaces.
-const TOO_OLD: &str = "eventual keyspaces are saved only when all members have level 7";
+const TOO_OLD: &str = "eventual keyspaces are saved only when all members have feature level 7";
 
 /// Why a keyspace is not in the file.
 enum NotCopied {
@@ -395,7 +398,8 @@ enum NotCopied {
     File(String),
 }
 
-/// Adds a keyspace of the list to the file, and notes the version of the server. Without a cut, a strong keyspace needs etcd's call.
+/// Adds a keyspace of the list to the file, and notes the version of the server. Without a cut, a strong keyspace needs
+/// etcd's call.
 ///
 /// Returns the replicas that did not answer.
 async fn copy(

@@ -5,7 +5,7 @@
 //! includes old versions, as in etcdutl. The command also reads a copy of an etcd member's db file, which has no
 //! checksum.
 //!
-//! For a snapshot of several keyspaces, the revision is that of the default one and the number of keys that of all. Each
+//! For a backup of several keyspaces, the revision is that of the default one and the number of keys that of all. Each
 //! keyspace follows with its own numbers and settings. An eventual keyspace has the revision 0.
 
 use std::ffi::OsString;
@@ -29,7 +29,7 @@ use crate::ctl::units::format_size;
 /// Arguments of `snapshot status`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Prints the hash, the revision, the number of keys and the size of the file. For a snapshot of several keyspaces the same
+    after_help = "Prints the hash, the revision, the number of keys and the size of the file. For a backup of several keyspaces the same
 follows for each of them. An increment is checked together with the earlier files that it needs; its sizes are its own.
 
 Examples:
@@ -38,7 +38,7 @@ Examples:
   quorate snapshot status backup.db -w json"
 )]
 pub struct Arguments {
-    /// The snapshot to look at
+    /// The backup to look at
     #[arg(value_name = "FILE")]
     file: Vec<OsString>,
 }

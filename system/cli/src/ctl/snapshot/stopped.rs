@@ -1,4 +1,5 @@
-//! `snapshot save --data-dir`: saves the strong keyspaces in the directory of a stopped member, for a cluster that has lost its quorum.
+//! `snapshot save --data-dir`: saves the strong keyspaces in the directory of a stopped member, for a cluster that has
+//! lost its quorum.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -73,7 +74,7 @@ fn read_stopped(
         ));
         if keyspace.undecided > 0 {
             lines.push(format!(
-                "{of}Of these, the last {} log entries were not known to be committed; they are in the snapshot",
+                "{of}Of these, the last {} log entries were not known to be committed; they are in the backup",
                 keyspace.undecided
             ));
         }

@@ -30,7 +30,7 @@ impl Open {
             (Level::Linearizable, true) => {
                 "use a strong keyspace, or a serial key of an eventual one"
             }
-            (Level::Quorum, true) => "leave the level out, and send a session token",
+            (Level::Quorum, true) => "leave the consistency level out, and send a session token",
             (Level::Causal, false) => "use a causal or a strong keyspace",
             (Level::Sequential, _) => "use a strong keyspace",
             _ => return Ok(level),
@@ -57,7 +57,7 @@ impl Open {
             return Ok(());
         }
         Err(Status::failed_precondition(format!(
-            "quorate: {feature} need level {FLAGS_AND_IDS}, and the cluster has level {level}: upgrade all members"
+            "quorate: {feature} need feature level {FLAGS_AND_IDS}, and the cluster has feature level {level}: upgrade all members"
         )))
     }
 

@@ -1,4 +1,5 @@
-//! `Data/Scan` in an eventual or a causal keyspace: visits the keys of this member's replica in the order of their hashes.
+//! `Data/Scan` in an eventual or a causal keyspace: visits the keys of this member's replica in the order of their
+//! hashes.
 //!
 //! Keys never change their places in this order, so any replica can continue a scan.
 
@@ -85,7 +86,7 @@ pub async fn open(
     let DataScanRequest { keys, limit, continuation, keys_only, level, max_staleness_ms } = request;
     let range = key_range(keys)?;
     if matches!(open.check_level(level)?, Level::Quorum | Level::Linearizable) {
-        let instead = "leave the level out, and read single keys with Get";
+        let instead = "leave the consistency level out, and read single keys with Get";
         return Err(open.lacks("scans that compare replicas", instead));
     }
     open.check_staleness(max_staleness_ms)?;
