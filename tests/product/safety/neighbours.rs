@@ -153,6 +153,28 @@ async fn answers_that_repeat_a_value_are_measured_before_they_are_built() {
     assert!(peak.unwrap().parse::<u64>().unwrap() < 500_000, "{status}");
 }
 
+#[tokio::test]
+async fn the_reads_of_a_batch_end_at_the_limit_of_an_answer() {
+    let cluster = Cluster::single(&["--max-answer-bytes=4000000"]).await;
+    create(&cluster, "carts", KeyspaceKind::Eventual, 1).await;
+    for keyspace in ["default", "carts"] {
+        let call = async |call: &str, body: &str| {
+            let path = format!("/quorate.v1.Data/{call}?keyspace={keyspace}");
+            http::post(cluster.endpoint(0), &path, body).await
+        };
+        // A megabyte.
+        let put = format!(r#"{{"key": "text", "value": "{}"}}"#, "eHh4".repeat(340_000));
+        eventually("it is stored", LIMIT, async || call("Put", &put).await.status == 200).await;
+        let gets = r#"{"get": {"key": "text"}},"#.repeat(100);
+        let batch = format!(r#"{{"operations": [{gets} {{"put": {{"key": "more"}}}}]}}"#);
+        let answer = call("Batch", &batch).await;
+        let results = answer.json()["results"].as_array().unwrap().clone();
+        let count = |kind: &str| results.iter().filter(|it| it.get(kind).is_some()).count();
+        assert_eq!(["get", "failure", "put"].map(count), [3, 97, 1], "{keyspace}");
+        assert!(answer.body.contains("the limit of 4000000 bytes"));
+    }
+}
+
 /// The processor time of the process or thread with this directory in /proc.
 fn ticks(directory: &str) -> u64 {
     let stat = std::fs::read_to_string(format!("{directory}/stat")).unwrap();

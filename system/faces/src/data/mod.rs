@@ -4,6 +4,7 @@
 //! that a response shows and says how old it can be, [`convert`] turns messages into the store's types, [`scan`] and [`watch`] serve the
 //! two streams, [`history`] reads earlier versions, [`once`] handles operation ids, and [`quorate_member::outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces, and [`sharded`] that of sharded ones.
 
+mod batch;
 mod convert;
 mod eventual;
 mod history;
@@ -15,6 +16,7 @@ mod watch;
 
 pub use eventual::Open as Leaderless;
 
+use crate::data::batch::run_all;
 use crate::data::convert::{checked_key, item, operation, result};
 use crate::data::served::{CallSession, Shown, check_level, linearizable_at};
 use prost::Message;
@@ -194,38 +196,6 @@ impl DataService {
 fn sized<T: Message>(service: &Service, response: T) -> Response<T> {
     let permit = service.budget.correct(None, 0, response.encoded_len() as u64);
     budget::until_sent(Response::new(response), permit)
-}
-
-/// Runs all operations of a batch at the same time.
-async fn run_all<W: Future<Output = operation_result::Kind> + Send + 'static>(
-    service: &Service,
-    batch: pb::DataBatchRequest,
-    run: impl Fn(pb::Operation) -> W,
-) -> Result<pb::DataBatchResponse, Status> {
-    let operations = batch.operations;
-    errors::check_count("operations", operations.len(), service.limits.max_txn_ops)?;
-    let mut results = vec![pb::OperationResult::default(); operations.len()];
-    // Dropped with this future: the operations end when their client has gone.
-    let mut running = JoinSet::new();
-    for (number, operation) in operations.into_iter().enumerate() {
-        let work = run(operation);
-        quorate_env::spawn_in(
-            &mut running,
-            audit::sharing_notes(async move {
-                (number, measure::access_of(std::pin::pin!(work)).await)
-            }),
-        );
-    }
-    while let Some(ended) = running.join_next().await {
-        let (number, (kind, access)) =
-            ended.map_err(|error| Status::internal(error.to_string()))?;
-        access.into_iter().for_each(measure::Access::note);
-        if let operation_result::Kind::Failure(failure) = &kind {
-            audit::note_failure(&Status::new(failure.code.into(), &failure.message));
-        }
-        results[number].kind = Some(kind);
-    }
-    Ok(pb::DataBatchResponse { results })
 }
 
 /// The condition that a key has a version, if one is given.
