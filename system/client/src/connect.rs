@@ -9,6 +9,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
 use quorate_env::net::Stream;
@@ -37,6 +38,8 @@ pub(crate) struct Connector {
     pub(crate) tls: Option<(ClientTls, String)>,
     /// What is known about the connections to the endpoint.
     pub(crate) reach: Arc<Reach>,
+    /// The time limit for a connection. The error of the library's own limit does not say that nothing was sent.
+    pub(crate) patience: Duration,
 }
 
 /// What is known about the connections to one endpoint.
@@ -129,7 +132,7 @@ async fn greet(stream: &mut dyn Bytes) -> io::Result<Vec<u8>> {
     while frames.len() < MOST_GREETING_BYTES {
         let mut head = [0; 9];
         if stream.read(&mut head[..1]).await? == 0 {
-            return Err(io::Error::other("it has closed the connection"));
+            return Err(io::Error::other("it has closed the connection; does it need https://?"));
         }
         not_http2(head[0]).map_or(Ok(()), |why| Err(invalid(why)))?;
         stream.read_exact(&mut head[1..]).await?;
@@ -243,9 +246,11 @@ impl tower::Service<http::Uri> for Connector {
     }
 
     fn call(&mut self, _uri: http::Uri) -> Self::Future {
-        let (connecting, reach) = (self.clone().connect(), self.reach.clone());
+        let (reach, patience) = (self.reach.clone(), self.patience);
+        let connecting = tokio::time::timeout(patience, self.clone().connect());
         Box::pin(async move {
-            let connection = connecting.await;
+            let late = |_| Err(io::Error::other(format!("no answer within {patience:?}")));
+            let connection = connecting.await.unwrap_or_else(late);
             reach.note_refusal(&connection);
             Ok(TokioIo::new(connection?))
         })

@@ -254,7 +254,12 @@ fn channel(
         (None, false) => return Err(bad(&"a port is a number from 1 to 65535")),
     };
     let place = unix.unwrap_or_else(|| Place::Tcp(format!("{host}:{port}")));
-    Ok(endpoint.connect_with_connector_lazy(Connector { place, tls, reach }))
+    Ok(endpoint.connect_with_connector_lazy(Connector {
+        place,
+        tls,
+        reach,
+        patience: options.dial_timeout,
+    }))
 }
 
 fn files(options: &Options) -> ClientFiles {
@@ -272,7 +277,6 @@ fn files(options: &Options) -> ClientFiles {
 fn endpoint(uri: &str, options: &Options) -> Result<Endpoint, tonic::transport::Error> {
     Ok(Endpoint::from_shared(uri.to_owned())?
         .executor(quorate_env::Executor)
-        .connect_timeout(options.dial_timeout)
         .tcp_nodelay(true)
         // A server may close a connection that pings more often; etcd's own client never does so.
         .http2_keep_alive_interval(options.keepalive_time.max(Duration::from_secs(10)))

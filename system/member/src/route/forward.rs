@@ -144,7 +144,6 @@ impl Route {
         let endpoint = endpoint.map_err(|error| unusable(&error))?;
         let endpoint = endpoint
             .executor(quorate_env::Executor)
-            .connect_timeout(CONNECT)
             .initial_stream_window_size(CALL_WINDOW)
             .initial_connection_window_size(match mutant!(MEMBER_1130_CALLS_SHARE_A_WINDOW) {
                 true => 4 * CALL_WINDOW,
@@ -154,7 +153,11 @@ impl Route {
             .keep_alive_timeout(PONG);
         let host = host.clone();
         let connect = tower::service_fn(move |_: Uri| {
-            connect(authority.to_string(), tls.clone(), until_failed(host.clone(), member))
+            let failed = until_failed(host.clone(), member);
+            // The error of the library's own time limit does not say that nothing was sent.
+            let connecting =
+                tokio::time::timeout(CONNECT, connect(authority.to_string(), tls.clone(), failed));
+            async { connecting.await? }
         });
         let channel = Arc::new(endpoint.connect_with_connector_lazy(connect));
         channels.entry(url.to_owned()).or_default().push(channel.clone());
