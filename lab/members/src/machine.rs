@@ -143,6 +143,10 @@ impl Process {
         self.world().wakes.threads_changed();
     }
 
+    pub fn has_ended(&self) -> bool {
+        !self.is_alive.load(Relaxed)
+    }
+
     pub fn is_frozen(&self) -> bool {
         self.freezes.load(Relaxed) > 0
     }
@@ -164,7 +168,7 @@ impl Thread {
     }
 
     pub fn has_ended(&self) -> bool {
-        self.has_ended.load(Relaxed) || !self.process.is_alive.load(Relaxed)
+        self.has_ended.load(Relaxed) || self.process.has_ended()
     }
 }
 

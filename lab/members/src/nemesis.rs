@@ -323,6 +323,7 @@ impl Nemesis<'_> {
         let copy = node.computer.disks.copy();
         let _alone = self.alone.write().await;
         sleep(age.max(QUIET)).await;
+        let _impaired = node.health.impair();
         self.hold(&[node], Some(false), async {
             node.computer.disks.put_back(copy);
             self.note(node, "older copies", What::Disk(DiskFault::Wiped));
@@ -330,5 +331,16 @@ impl Nemesis<'_> {
         .await;
         self.injected.borrow_mut().has_forgotten = true;
         sleep(QUIET).await;
+        // A leader of Raft never sends entries again that a follower has acknowledged. Only new leaders repair the member.
+        for other in self.nodes().filter(|it| !std::ptr::eq(*it, node)) {
+            let process = other.process.borrow().clone();
+            self.hold(&[other], None, async {
+                while !process.has_ended() {
+                    sleep(QUIET / 50).await;
+                }
+            })
+            .await;
+            sleep(QUIET / 5).await;
+        }
     }
 }

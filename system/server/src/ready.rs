@@ -36,7 +36,8 @@ pub async fn announce(service: &Service, config: &Config, health: &HealthReporte
             tell_at = Instant::now() + TELL_EVERY;
             tracing::warn!(
                 "not ready yet: {why}. It takes a majority of the members, and this one must \
-                 have caught up with them"
+                 have caught up with them. One that has started from an older copy of its directory needs \
+                 `member replace`"
             );
         }
         tokio::time::sleep(POLL).await;

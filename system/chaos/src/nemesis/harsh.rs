@@ -104,7 +104,9 @@ impl Nemesis<'_> {
             }
             HarshFault::OlderCopy => {
                 self.put_back_a_copy(victim).await?;
-                over(self, lasting).await
+                over(self, lasting).await?;
+                self.ask(Request::of(Action::Restart, &name)).await?;
+                self.replace_leaders(victim).await
             }
             HarshFault::BadClients => {
                 let (members, at) = self.voters(victim);
@@ -150,6 +152,16 @@ impl Nemesis<'_> {
         .await
     }
 
+    /// Restarts all voters but one in turn. A leader of Raft never sends entries again that a follower has acknowledged, so
+    /// only new leaders repair the strong keyspaces of a member with an older directory.
+    async fn replace_leaders(&self, victim: usize) -> Result<(), String> {
+        for other in self.crew.at(Place::Voter).into_iter().filter(|other| *other != victim) {
+            sleep(NOTICE[0]).await;
+            self.ask(Request::of(Action::Restart, &self.members[other].name)).await?;
+        }
+        Ok(())
+    }
+
     /// Copies the data directory of a member, lets the member run on, then kills it and puts the copy back.
     async fn put_back_a_copy(&mut self, victim: usize) -> Result<(), String> {
         let (name, data) = (&self.members[victim].name, &self.members[victim].data_dir);
@@ -168,6 +180,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         return std::fs::copy(from, to).map(drop);
     }
     std::fs::create_dir_all(to)?;
+    std::fs::set_permissions(to, from.metadata()?.permissions())?;
     from.read_dir()?.try_for_each(|entry| {
         let name = entry?.file_name();
         copy(&from.join(&name), &to.join(&name))
