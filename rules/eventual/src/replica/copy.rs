@@ -18,6 +18,9 @@ use std::time::Duration;
 
 /// The time after which a question for a page is repeated. It doubles with each attempt, up to 16 times this value.
 const PATIENCE: Duration = Duration::from_millis(100);
+/// After a large page that time grows by what such a page needs at this rate. Each repeated question sends the page
+/// again, and on a slow link those copies would delay the next page more and more.
+const BYTES_PER_MS: usize = 2_000;
 /// The most keys that are deleted in one step.
 const DISCARDED_AT_ONCE: usize = 1_000;
 /// The pause between two such steps, in which clients are served.
@@ -40,6 +43,8 @@ pub(super) struct Copy {
     /// Ranges of other owners in which this replica may still have keys.
     foreign: Vec<KeyRange>,
     last_id: u64,
+    /// The size of the recent pages.
+    page_bytes: usize,
     wakes: Instant,
     /// The write that stores the layout.
     adopted: Ticket,
@@ -150,7 +155,8 @@ impl<E: Engine> Replica<E> {
         // A repeated question keeps its id, so that a slow answer counts.
         let end = own.rest.clone().or_else(|| task.range.end.clone());
         let (id, end) = task.asked.get_or_insert((copy.last_id, end)).clone();
-        copy.wakes = now + PATIENCE * (1 << task.attempts.min(4));
+        let transfer = Duration::from_millis((copy.page_bytes / BYTES_PER_MS) as u64);
+        copy.wakes = now + (PATIENCE + transfer) * (1 << task.attempts.min(4));
         task.attempts += 1;
         let ask = Ask::Page { end, is_serial, unless: Some(own.hash()) };
         let (to, question) = (task.from, Question { id, key: task.range.start.clone(), ask });
@@ -188,6 +194,8 @@ impl<E: Engine> Replica<E> {
         let Some(at) = self.task_of(id) else { return };
         let task = &mut self.copy.tasks[at];
         let Ok(records) = page.decode(task.is_serial) else { return };
+        let bytes: usize = page.records.iter().map(|(_, record)| record.len()).sum();
+        self.copy.page_bytes = bytes.max(self.copy.page_bytes / 2);
         let asked_until = task.asked.take().and_then(|(_, end)| end);
         match page.rest.or(asked_until).filter(|next| Some(next) != task.range.end.as_ref()) {
             Some(next) => (task.range.start, task.attempts) = (next, 0),
