@@ -71,6 +71,7 @@ pub struct Pick {
     node: NodeId,
     reason: Reason,
     sent: Instant,
+    is_answered: bool,
 }
 
 impl Pick {
@@ -220,7 +221,22 @@ impl Balancer {
         let backend = &mut self.backends[index];
         backend.running += 1;
         let reason = Reason { choice, backends, ejected, tried, fallback };
-        Ok(Pick { node: backend.node, reason, sent: now })
+        Ok(Pick { node: backend.node, reason, sent: now, is_answered: false })
+    }
+
+    /// Learns from the beginning of an answer that may last long, such as a download. The request counts as running
+    /// until [`finish`](Balancer::finish), which then learns nothing more.
+    pub fn answered(&mut self, now: Instant, pick: &mut Pick, health: Health) {
+        let found = self.backends.binary_search_by_key(&pick.node, |backend| backend.node);
+        if let (Ok(index), false) = (found, std::mem::replace(&mut pick.is_answered, true)) {
+            self.backends[index].learn(now, pick.sent, health, &self.ejection);
+        }
+    }
+
+    /// Whether a backend is ejected.
+    pub fn is_ejected(&self, now: Instant, node: NodeId) -> bool {
+        let found = self.backends.binary_search_by_key(&node, |backend| backend.node);
+        found.is_ok_and(|index| self.backends[index].is_ejected(now))
     }
 
     /// Learns from a request that has ended.
@@ -228,12 +244,14 @@ impl Balancer {
     /// # Errors
     /// [`BalanceError::UnknownRequest`] when another balancer picked the backend.
     pub fn finish(&mut self, now: Instant, pick: Pick, health: Health) -> Result<(), BalanceError> {
-        let Pick { node, sent, .. } = pick;
+        let Pick { node, sent, is_answered, .. } = pick;
         let unknown = BalanceError::UnknownRequest { node };
         let index = self.backends.binary_search_by_key(&node, |backend| backend.node);
         let backend = &mut self.backends[index.map_err(|_| unknown)?];
         backend.running = backend.running.checked_sub(1).ok_or(unknown)?;
-        backend.learn(now, sent, health, &self.ejection);
+        if !is_answered {
+            backend.learn(now, sent, health, &self.ejection);
+        }
         if backend.weight == 0 {
             self.forget();
         }
