@@ -10,8 +10,8 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 
 /// The files and settings of a server.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,7 +43,7 @@ impl ServerFiles {
         paths.flatten().cloned().collect()
     }
 
-    fn build(&self) -> Result<ServerConfig, TlsError> {
+    fn build(&self) -> Result<Loaded, TlsError> {
         let provider = self.suites.provider();
         let say = |error: &dyn std::fmt::Display, path: &PathBuf| TlsError::File {
             path: path.clone(),
@@ -86,17 +86,25 @@ impl ServerFiles {
             }
         };
         let (certificate, key) = (certificates(&self.certificate)?, key(&self.key)?);
+        let own = PeerCertificate::of(Some(&certificate));
         let config = builder.with_single_cert(certificate, key);
         let mut config = config.map_err(|error| say(&error, &self.certificate))?;
         config.alpn_protocols.clone_from(&self.protocols);
-        Ok(config)
+        Ok(Loaded { config: Arc::new(config), own })
     }
+}
+
+/// What the files of a server hold.
+struct Loaded {
+    config: Arc<ServerConfig>,
+    /// The server's own certificate.
+    own: Option<PeerCertificate>,
 }
 
 /// The server side of TLS.
 pub struct ServerTls {
     files: ServerFiles,
-    config: Reloading<ServerConfig>,
+    loaded: Reloading<Loaded>,
 }
 
 impl ServerTls {
@@ -106,8 +114,8 @@ impl ServerTls {
     /// A file is missing, or certificate and key do not match.
     pub fn new(files: ServerFiles) -> Result<ServerTls, TlsError> {
         let from = files.clone();
-        let config = Reloading::new(files.paths(), move || from.build())?;
-        Ok(ServerTls { files, config })
+        let loaded = Reloading::new(files.paths(), move || from.build())?;
+        Ok(ServerTls { files, loaded })
     }
 
     /// Whether clients must show a certificate.
@@ -123,8 +131,37 @@ impl ServerTls {
         &self,
         stream: S,
     ) -> io::Result<(TlsStream<S>, Option<PeerCertificate>)> {
-        let acceptor = TlsAcceptor::from(self.config.get());
-        let stream = acceptor.accept(stream).await?;
+        self.checked(TlsAcceptor::from(self.loaded.get().config.clone()).accept(stream).await?)
+    }
+
+    /// Does the handshake with the first of `servers` whose certificate is valid for the host that the client names.
+    /// Any other client gets the first server.
+    ///
+    /// # Errors
+    /// Those of [`accept`](ServerTls::accept).
+    ///
+    /// # Panics
+    /// Without servers.
+    pub async fn accept_by_name<S: AsyncRead + AsyncWrite + Unpin>(
+        servers: &[ServerTls],
+        stream: S,
+    ) -> io::Result<(TlsStream<S>, Option<PeerCertificate>)> {
+        let hello = LazyConfigAcceptor::new(Default::default(), stream).await?;
+        let serves = |server: &&ServerTls| {
+            hello.client_hello().server_name().is_some_and(|host| server.is_valid_for(host))
+        };
+        let server = servers.iter().find(serves).unwrap_or(&servers[0]);
+        server.checked(hello.into_stream(server.loaded.get().config.clone()).await?)
+    }
+
+    fn is_valid_for(&self, host: &str) -> bool {
+        self.loaded.get().own.as_ref().is_some_and(|own| own.is_valid_for(host))
+    }
+
+    fn checked<S>(
+        &self,
+        stream: TlsStream<S>,
+    ) -> io::Result<(TlsStream<S>, Option<PeerCertificate>)> {
         let certificate = PeerCertificate::of(stream.get_ref().1.peer_certificates());
         self.check(certificate.as_ref())
             .map_err(|why| io::Error::new(io::ErrorKind::PermissionDenied, why))?;
