@@ -24,7 +24,8 @@ fn number(address: IpAddr) -> (u128, u32) {
 }
 
 impl Network {
-    fn contains(self, address: IpAddr) -> bool {
+    /// Whether an address is in the range.
+    pub fn contains(self, address: IpAddr) -> bool {
         let ((own, width), (other, other_width)) = (number(self.address), number(address));
         width == other_width && (own ^ other).checked_shr(width - self.bits).unwrap_or(0) == 0
     }

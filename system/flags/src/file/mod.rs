@@ -79,6 +79,56 @@ pub fn read(path: &str, warnings: &mut Vec<String>) -> Result<Vec<Entry>, FlagEr
     parse(path, &text, warnings)
 }
 
+/// A name in a file, with its keys and their values. A key with a list stands once for each item.
+pub type Section = (String, Vec<(String, String)>);
+
+/// Reads a file of named sections, such as the routes of a gateway.
+///
+/// # Errors
+/// What is invalid, with its place.
+pub fn read_sections(path: &str) -> Result<Vec<Section>, FlagError> {
+    let fail = |text: String| FlagError(format!("{path}: {text}"));
+    let bytes = std::fs::read(path).map_err(|error| fail(error.to_string()))?;
+    let text = decode(bytes).ok_or_else(|| fail("this is not a text in UTF-8".to_owned()))?;
+    let section = |section: Pair| {
+        let Node::Map(pairs) = &section.value else {
+            return Err(section.about(&format!("{:?} needs lines `key: value`", section.key)));
+        };
+        let mut values = Vec::new();
+        for pair in pairs {
+            let items = match &pair.value {
+                Node::List(items) => &items[..],
+                single => std::slice::from_ref(single),
+            };
+            for item in items {
+                let value = match item {
+                    // `- Name: value` without quotes.
+                    Node::Map(inner) if inner.len() == 1 => plain(&inner[0].value).map(|value| {
+                        Some(format!("{}: {}", inner[0].key, value.unwrap_or_default()))
+                    }),
+                    item => plain(item),
+                };
+                let value = value.map_err(|why| pair.about(&format!("{:?} {why}", pair.key)))?;
+                values.extend(value.map(|value| (spelled_as_flag(&pair.key), value)));
+            }
+        }
+        Ok((section.key, values))
+    };
+    pairs(path, &text).and_then(|all| all.into_iter().map(section).collect()).map_err(fail)
+}
+
+/// The keys of a file with their values.
+fn pairs(path: &str, text: &str) -> Result<Vec<Pair>, String> {
+    // Removes a byte order mark, and converts the line ends of Windows and old Macs.
+    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
+    let is_toml = path.to_ascii_lowercase().ends_with(".toml");
+    match if is_toml { toml(&text) } else { yaml(&text) }? {
+        Node::Null => Ok(Vec::new()),
+        Node::Map(pairs) => Ok(pairs),
+        Node::Text(_) | Node::List(_) => Err("expected lines of the form `key: value`".to_owned()),
+    }
+}
+
 /// Decodes a file in UTF-8, or in UTF-16 as some Windows programs save it.
 fn decode(bytes: Vec<u8>) -> Option<String> {
     let unit: fn([u8; 2]) -> u16 = match bytes.get(..2) {
@@ -96,19 +146,8 @@ fn decode(bytes: Vec<u8>) -> Option<String> {
 /// What is invalid, with its place.
 pub fn parse(path: &str, text: &str, warnings: &mut Vec<String>) -> Result<Vec<Entry>, FlagError> {
     let fail = |text: String| FlagError(format!("{path}: {text}"));
-    // Removes a byte order mark, and converts the line ends of Windows and old Macs.
-    let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
-    let is_toml = path.to_ascii_lowercase().ends_with(".toml");
-    let tree = if is_toml { toml(&text) } else { yaml(&text) }.map_err(fail)?;
-    let pairs = match tree {
-        Node::Null => Vec::new(),
-        Node::Map(pairs) => pairs,
-        Node::Text(_) | Node::List(_) => {
-            return Err(fail("expected lines of the form `key: value`".to_owned()));
-        }
-    };
     let mut entries = Vec::new();
-    for pair in pairs {
+    for pair in pairs(path, text).map_err(fail)? {
         let key = spelled_as_flag(&pair.key);
         match (SECTIONS.iter().find(|(name, _)| *name == key), &pair.value) {
             (Some(_), Node::Null) => {}
