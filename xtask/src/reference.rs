@@ -98,7 +98,7 @@ fn calls_page(descriptors: &FileDescriptorSet) -> String {
 fn metrics_page(served: &str) -> String {
     let mut page = format!(
         "# Metrics\n\n{NOTE} It lists what a new member serves at `/metrics`.\n\
-         [Monitor](../operate/monitor.md#metrics) has those that appear later, and the alerts.\n\n\
+         [Monitor](../operate/monitor.md#metrics) has the metrics and labels that appear later, and the alerts.\n\n\
          | metric | type | labels | meaning |\n|---|---|---|---|\n"
     );
     let listing = metrics(served);

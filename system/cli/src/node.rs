@@ -59,7 +59,7 @@ enum NodeCommand {
     Pause(Node),
     /// Let it go on (SIGCONT)
     Resume(Node),
-    /// Lose every packet on its links to the other members, without a word to anybody
+    /// Lose every packet on its peer links. Its client port stays reachable, also for calls that members pass on
     Cut(Links),
     /// Let packets through again; without a name, on all links
     Heal(Heal),

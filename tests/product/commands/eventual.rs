@@ -118,6 +118,10 @@ fn the_ring_shows_where_keys_are_and_would_be() {
             && total.ends_with("of 2 keyspaces would change"),
         "{planned}"
     );
+    member.prints("keyspace create feed --kind causal --replicas 1", "");
+    let planned = member.prints("ring what-if --add n2,n3,n4", "");
+    let feed = planned.lines().find(|row| row.starts_with("feed")).expect("a row");
+    assert!(feed.matches(" n").count() <= 2, "one member now, and one then: {feed}");
     let (code, _, error) = member.run(&["ring", "what-if", "--remove", "n9"], "");
     assert!(code == 1 && error.contains("there is no member \"n9\", only n1"), "{error}");
     assert_eq!(member.run(&["ring", "what-if"], "").0, 128);

@@ -157,7 +157,8 @@ async fn keys_move_between_shards_while_clients_use_them() {
     let printed = a_watch_sees_each_write_once_during_a_move(&cluster, 5).await;
     let moved = (0..1_099).map(key).filter(moves).count() + 1;
     assert!(
-        printed.contains(&format!("; {moved} keys moved; these tags")) && printed.contains(&tag),
+        printed.contains(&format!("; {moved} keys moved; these hash tags"))
+            && printed.contains(&tag),
         "{printed}"
     );
     match native.transact(request).await {

@@ -1,6 +1,7 @@
 //! Lists the commands of the program with their arguments and flags, from what the program itself prints.
 
 use std::collections::BTreeMap;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
 
@@ -31,7 +32,7 @@ pub fn helps(program: &Path, flag: &str) -> Result<BTreeMap<String, String>> {
     while let Some(name) = waiting.pop() {
         // The flags that all commands share are what `options` prints.
         let words = name.split(' ').skip(1).chain((name != "quorate options").then_some(flag));
-        let text = output(Command::new(program).env_clear().args(words))?;
+        let text = output(Command::new(program).arg0("quorate").env_clear().args(words))?;
         let below = help(&mut Listing::default(), &name, &text);
         waiting.extend(below.iter().map(|below| format!("{name} {below}")));
         if below.iter().any(|below| below == "check perf") {

@@ -62,7 +62,7 @@ pub struct Arguments {
     /// Only the values; needs --write-out=simple
     #[arg(long)]
     print_value_only: bool,
-    /// Fetch the answer in pieces, where the server can
+    /// Fetch the answer in pieces, where the member can
     #[arg(long)]
     stream: bool,
     /// Only keys created at this revision or later

@@ -111,10 +111,10 @@ struct Security {
     #[arg(long, global = true, env = "ETCDCTL_INSECURE_TRANSPORT", action = ArgAction::Set, num_args = 0..=1,
           require_equals = true, default_value = "true", default_missing_value = "true", hide_env = true)]
     insecure_transport: bool,
-    /// Not supported yet: the domain whose SRV records name the endpoints
+    /// Not supported: the domain whose SRV records name the endpoints
     #[arg(long, short = 'd', global = true, env = "ETCDCTL_DISCOVERY_SRV", hide_env = true)]
     discovery_srv: Option<String>,
-    /// Not supported yet: the service name to ask for
+    /// Not supported: the service name to ask for
     #[arg(long, global = true, env = "ETCDCTL_DISCOVERY_SRV_NAME", hide_env = true)]
     discovery_srv_name: Option<String>,
     /// Accept SRV records without TLS; means nothing without --discovery-srv
@@ -234,7 +234,7 @@ impl Global {
 
     fn connect(&self, timeout: Option<Duration>) -> Result<Client, Failure> {
         if let Some(flag) = self.security.unsupported() {
-            return Err(Failure::arguments(format!("{flag} is not supported yet")));
+            return Err(Failure::arguments(format!("{flag} is not supported")));
         }
         let or = |value: usize, default: usize| if value == 0 { default } else { value };
         let defaults = Options::default();

@@ -174,9 +174,9 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let command = command_line(is_etcdctl);
     let arguments = without_values_of_switches(command.clone(), arguments);
     let matches = command.clone().try_get_matches_from(&arguments);
-    let parsed = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
+    let parsed = matches.and_then(|it| Ok((Arguments::from_arg_matches(&it)?, only_reads(&it))));
     match parsed {
-        Ok(arguments) => run(arguments, is_etcdctl),
+        Ok((arguments, only_reads)) => run(arguments, is_etcdctl, only_reads),
         // A command that only groups subcommands prints its help.
         Err(error) if error.kind() == ErrorKind::MissingSubcommand => {
             print!("{}", help_of(command, &arguments));
@@ -190,7 +190,17 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
     }
 }
 
-fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
+/// True for a command whose last word says that it changes nothing.
+fn only_reads(matches: &clap::ArgMatches) -> bool {
+    const READS: [&str; 9] =
+        ["get", "history", "list", "describe", "status", "save", "show", "read", "resolve"];
+    matches.subcommand().is_some_and(|(word, below)| match below.subcommand() {
+        Some(_) => only_reads(below),
+        None => READS.contains(&word),
+    })
+}
+
+fn run(arguments: Arguments, is_etcdctl: bool, only_reads: bool) -> ExitCode {
     use Command::{Counter, Del, Flag, Get, Hash, History, Put, Set};
     let Arguments { command, global, .. } = arguments;
     if let Err(failure) = formats::check(&command, &global, is_etcdctl) {
@@ -200,7 +210,8 @@ fn run(arguments: Arguments, is_etcdctl: bool) -> ExitCode {
         command,
         Get(_) | Put(_) | Del(_) | Counter(_) | Set(_) | Hash(_) | History(_) | Flag(_)
     );
-    block_on(global.session.around(is_on_keys, dispatch(command, &global, is_etcdctl)))
+    let running = global.session.around(is_on_keys, dispatch(command, &global, is_etcdctl));
+    block_on(async { running.await.map_err(|it| if only_reads { it.of_read() } else { it }) })
 }
 
 /// Runs a command to its end, and reports its failure.
@@ -221,7 +232,7 @@ fn block_on(command: impl Future<Output = Result<(), Failure>>) -> ExitCode {
 
 async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result<(), Failure> {
     match command {
-        Command::Get(arguments) => get::run(*arguments, global).await.map_err(Failure::of_read),
+        Command::Get(arguments) => get::run(*arguments, global).await,
         Command::Put(arguments) => put::run(arguments, global).await,
         Command::Del(arguments) => del::run(arguments, global).await,
         Command::History(arguments) => history::run(arguments, global).await,

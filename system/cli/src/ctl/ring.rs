@@ -23,7 +23,7 @@ use super::output::{Format, Output};
 pub enum Command {
     /// Shows which members have a key
     #[command(
-        after_help = "A strong keyspace has every key on all its members. An eventual keyspace divides its keys into 256 partitions, each with members of its own.
+        after_help = "A strong or causal keyspace has every key on all its members. An eventual keyspace divides its keys into 256 hash partitions, each with members of its own.
 
 Example:
   quorate ring show cart/7 visits --keyspace carts"
@@ -130,7 +130,8 @@ impl Forecast {
     ) -> Forecast {
         let (name, replicas) =
             (keyspace.name.clone(), keyspace.settings.unwrap_or_default().replicas.max(1) as usize);
-        let next = match KeyspaceKind::from(keyspace.kind()).is_leaderless() {
+        let kind = KeyspaceKind::from(keyspace.kind());
+        let next = match kind.is_leaderless() && !kind.keeps_causal_order() {
             true => placement.assignment(&name, replicas),
             false => {
                 let (voters, up) =

@@ -53,7 +53,7 @@ pub struct Arguments {
     /// Print the pair before each event too
     #[arg(long)]
     prev_kv: bool,
-    /// Let the server tell now and then how far it is
+    /// Let the member tell now and then how far it is
     #[arg(long)]
     progress_notify: bool,
 }

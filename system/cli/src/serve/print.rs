@@ -52,7 +52,10 @@ pub fn help() -> String {
             "No effect; setting one is a warning",
             named(|effect| matches!(effect, Effect::Nothing(_))),
         ),
-        ("Not supported yet; setting one is an error", named(|e| *e == Effect::Security)),
+        (
+            "Protections that are not supported; setting one is an error",
+            named(|e| *e == Effect::Security),
+        ),
         ("Not supported; setting one is an error", named(|e| matches!(e, Effect::Refused(_)))),
     ];
     for (title, names) in lists {

@@ -188,11 +188,10 @@ mod tests {
             fenced(&Fenced { guard: guard.clone(), current, given }).message().to_owned()
         };
         let late = text(Some(15), Some(12));
-        for word in ["orders/", "orders-lock", "carries the token 12", "current one is 15", "lost"]
-        {
+        for word in ["orders/", "orders-lock", "fencing token 12", "current one is 15", "lost"] {
             assert!(late.contains(word), "{late}");
         }
         assert!(text(None, None).contains("nobody holds it; take the lock first"));
-        assert!(text(Some(15), None).contains("no token of it"));
+        assert!(text(Some(15), None).contains("no fencing token of it"));
     }
 }

@@ -73,7 +73,7 @@ pub(super) const CLIENT: &[Spec] = rows! { "connection"
 
 pub(super) const WAIT: &[Spec] = rows! { "generic"
     "wait" 3 "noscript" "slow connection" "request_policy:all_shards response_policy:agg_min" [] "3.0.0"
-        "Waits until replicas have the writes of the connection."
+        "Returns at once, because writes wait for their quorum."
         => wait;
 };
 

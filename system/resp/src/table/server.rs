@@ -64,7 +64,7 @@ pub(super) const CONFIG: &[Spec] = rows! { "server"
         "Returns the parameters that match patterns."
         => |a| Ok(C::Config(ConfigCommand::Get(a.from(2))));
     "config|set" -4 "admin noscript loading stale" "admin slow dangerous" "request_policy:all_nodes response_policy:all_succeeded" [] "2.0.0"
-        "Changes parameters."
+        "Is refused, because flags set the parameters."
         => |a| Ok(C::Config(ConfigCommand::Set(a.pairs(2).map_err(|_| syntax())?)));
     "config|resetstat" 2 "admin noscript loading stale" "admin slow dangerous" "" [] "2.0.0"
         "Sets the counters of INFO to zero."

@@ -44,7 +44,7 @@ Examples:
         #[arg(long, conflicts_with = "load")]
         model: bool,
     },
-    /// Check the memory usage of holding data for different workloads on a given server endpoint
+    /// Check the memory usage of holding data for different workloads on one member
     #[command(
         after_help = "Writes 1 KiB pairs: s 10,000, m 100,000, l 1,000,000, xl 3,000,000, and compares the resident memory of
 the first endpoint, from its /metrics, before and after.

@@ -91,7 +91,9 @@ pub struct Replace {
 fn id_of(id: Option<&String>) -> Result<u64, Failure> {
     let id = id.ok_or_else(|| Failure::arguments("member ID is not provided"))?;
     u64::from_str_radix(id, 16).map_err(|error| {
-        Failure::arguments(format!("bad member ID arg ({error}), expecting ID in Hex"))
+        Failure::arguments(format!(
+            "bad member ID arg ({error}), expecting ID in Hex: `member list` shows the ids"
+        ))
     })
 }
 

@@ -189,8 +189,9 @@ async fn save(saving: &Saving<'_>, global: &Global) -> Result<(), Failure> {
         (endpoints.first(), endpoints.len() == 1 || !global.endpoints_given())
     else {
         let list = endpoints.join(" ");
-        let message =
-            format!("snapshot must be requested to one selected node, not multiple [{list}]");
+        let message = format!(
+            "snapshot must be requested to one selected node, not multiple [{list}]: name one member in --endpoints"
+        );
         return Err(failed(message));
     };
     let client = global.client_of_cluster()?.only(endpoint)?;

@@ -99,7 +99,7 @@ impl Open {
                 match self.is_causal() {
                     true => "leave max_staleness_ms out, and send a session token",
                     false => {
-                        "leave max_staleness_ms out, and compare more replicas with read_replicas"
+                        "leave max_staleness_ms out, and compare more replicas (read_replicas; --read N)"
                     }
                 },
             )),

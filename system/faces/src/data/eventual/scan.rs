@@ -86,7 +86,7 @@ pub async fn open(
     let DataScanRequest { keys, limit, continuation, keys_only, level, max_staleness_ms } = request;
     let range = key_range(keys)?;
     if matches!(open.check_level(level)?, Level::Quorum | Level::Linearizable) {
-        let instead = "leave the consistency level out, and read single keys with Get";
+        let instead = "leave the consistency level out, and read one key from several replicas (Get; --read N) or a serial key (--serial)";
         return Err(open.lacks("scans that compare replicas", instead));
     }
     open.check_staleness(max_staleness_ms)?;
