@@ -7,8 +7,10 @@ use crate::nemesis::Nemesis;
 use crate::network::PEER_PORT;
 use quorate_client::etcd::etcdserverpb::alarm_request::AlarmAction;
 use quorate_client::etcd::etcdserverpb::{
-    AlarmRequest, AlarmType, MemberAddRequest, MemberListRequest, MemberRemoveRequest,
+    AlarmMember, AlarmRequest, AlarmType, MemberAddRequest, MemberListRequest, MemberRemoveRequest,
 };
+use quorate_client::native::{KeyspaceKind, KeyspaceListRequest};
+use quorate_client::{Client, Error};
 use quorate_env::fs::{File, Open};
 use quorate_host::backup::ClusterWriter;
 use quorate_host::offline::{NewMember, restore_member};
@@ -252,22 +254,17 @@ impl Cluster {
         let urls: Vec<String> = members.iter().map(|member| member.client_url.clone()).collect();
         let client =
             if is_protected { quorate_workloads::root(&urls)? } else { connect(&urls, PATIENCE)? };
-        let call = async |request: AlarmRequest| {
-            retry("the alarms", async || client.alarm(request).await).await
-        };
-        for alarm in call(AlarmRequest::default()).await?.alarms {
-            if alarm.alarm() != AlarmType::Nospace {
+        loop {
+            let alarms = retry("the alarms", async || disarm_all(&client).await).await?;
+            if let Some(alarm) = alarms.iter().find(|it| it.alarm() != AlarmType::Nospace) {
                 return Err(format!("an alarm is on: {alarm:?}"));
+            } else if alarms.is_empty() {
+                return Ok(());
             }
-            self.world.recorder.count("alarms for space", 1);
-            call(AlarmRequest {
-                action: AlarmAction::Deactivate.into(),
-                member_id: alarm.member_id,
-                alarm: alarm.alarm,
-            })
-            .await?;
+            self.world.recorder.count("alarms for space", alarms.len() as u64);
+            // A member remembers the free space for a while, and may raise its alarm again.
+            tokio::time::sleep(Duration::from_secs(3)).await;
         }
-        Ok(())
     }
 
     async fn disturb(&self, journal: &Journal, probe: Probe) -> Result<Injected, String> {
@@ -363,4 +360,22 @@ impl quorate_workloads::Cluster for Cluster {
             ready(&members).await.map(|()| members)
         })
     }
+}
+
+/// Ends the alarms of every strong keyspace and shard. Returns those that were on.
+async fn disarm_all(client: &Client) -> Result<Vec<AlarmMember>, Error> {
+    let mut found = Vec::new();
+    let keyspaces = client.keyspace_list(KeyspaceListRequest {}).await?.keyspaces;
+    for keyspace in keyspaces.into_iter().filter(|it| it.kind() == KeyspaceKind::Strong) {
+        let shards = keyspace.sharding.map(|it| it.shards.into_iter().map(|it| it.name).collect());
+        for name in shards.unwrap_or(vec![keyspace.name]) {
+            let client = client.keyspace(&name)?;
+            for alarm in client.alarm(AlarmRequest::default()).await?.alarms {
+                let (action, member_id) = (AlarmAction::Deactivate.into(), alarm.member_id);
+                client.alarm(AlarmRequest { action, member_id, alarm: alarm.alarm }).await?;
+                found.push(alarm);
+            }
+        }
+    }
+    Ok(found)
 }
