@@ -33,6 +33,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-streams",
         "quorate-resilience",
         "quorate-ring",
+        "quorate-routes",
         "quorate-balance",
         "quorate-model",
         "quorate-mutants",

@@ -28,6 +28,7 @@ pub fn all() -> Vec<&'static Mutant> {
         quorate_balance::mutants::ALL,
         quorate_causal::mutants::ALL,
         quorate_discovery::mutants::ALL,
+        quorate_routes::mutants::ALL,
         quorate_shard::mutants::ALL,
         quorate_streams::mutants::ALL,
         quorate_quorum::mutants::ALL,

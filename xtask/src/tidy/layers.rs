@@ -4,7 +4,8 @@ use super::Finding;
 use super::tree::{Tree, lines, split_comment};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The layers, from the bottom. A crate may depend on its own layer and on those below. Directories that are not here may depend on all.
+/// The layers, from the bottom. A crate may depend on its own layer and on those below. Directories that are not here
+/// may depend on all.
 const LAYERS: [&[&str]; 10] = [
     &["protocols/"],
     &["rules/"],
@@ -15,7 +16,7 @@ const LAYERS: [&[&str]; 10] = [
     &["system/services"],
     &["system/faces"],
     &["system/server"],
-    &["system/client"],
+    &["system/client", "system/gateway"],
 ];
 
 /// The client is the last layer because no member uses it. It knows nothing from this layer on either.
