@@ -1,0 +1,89 @@
+//! Ends a connection over which nothing passes.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::time::{Instant, Sleep, sleep};
+
+/// The limit is measured in this many steps, so that no read or write needs the clock.
+const STEPS: u32 = 8;
+
+/// A connection that fails when no byte has passed in either direction for a time.
+pub struct IdleLimit {
+    stream: TcpStream,
+    step: Duration,
+    timer: Pin<Box<Sleep>>,
+    silent_steps: u32,
+}
+
+impl IdleLimit {
+    pub fn new(stream: TcpStream, limit: Duration) -> IdleLimit {
+        let step = limit / STEPS;
+        IdleLimit { stream, step, timer: Box::pin(sleep(step)), silent_steps: 0 }
+    }
+
+    fn watch<T>(
+        &mut self,
+        cx: &mut Context<'_>,
+        result: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        if result.is_ready() {
+            self.silent_steps = 0;
+            return result;
+        }
+        while self.timer.as_mut().poll(cx).is_ready() {
+            if self.silent_steps >= STEPS {
+                return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+            }
+            self.silent_steps += 1;
+            self.timer.as_mut().reset(Instant::now() + self.step);
+        }
+        Poll::Pending
+    }
+}
+
+impl AsyncRead for IdleLimit {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        let result = Pin::new(&mut self.stream).poll_read(cx, buffer);
+        self.watch(cx, result)
+    }
+}
+
+impl AsyncWrite for IdleLimit {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        let result = Pin::new(&mut self.stream).poll_write(cx, bytes);
+        self.watch(cx, result)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        parts: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let result = Pin::new(&mut self.stream).poll_write_vectored(cx, parts);
+        self.watch(cx, result)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+}
