@@ -54,6 +54,12 @@ fn run(page: &str, directory: &Path, base: u16) -> Vec<String> {
         page = page
             .replace(&format!("{place}{}", 2379 + offset), &format!("{place}{}", base + offset));
     }
+    // The gateway and the services of the shop.
+    for (port, offset) in ["8000", "8101", "8102", "8103"].into_iter().zip(50..) {
+        for place in [" ", "127.0.0.1:"] {
+            page = page.replace(&format!("{place}{port}"), &format!("{place}{}", base + offset));
+        }
+    }
     let commands = commands(&page);
     let script = commands.iter().map(|(command, _)| format!("{command}\necho \"{END}$?\"\n"));
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
@@ -78,7 +84,7 @@ fn run(page: &str, directory: &Path, base: u16) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "needs curl, dig, etcdctl and redis-cli"]
+#[ignore = "needs curl, dig, etcdctl, jq, python3 and redis-cli"]
 fn the_commands_of_the_manual_print_what_it_shows() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let read = |path: &str| std::fs::read_to_string(root.join(path)).unwrap();
@@ -89,6 +95,7 @@ fn the_commands_of_the_manual_print_what_it_shows() {
     assert_eq!(pages.len() - 2, std::fs::read_dir(root.join("docs/build")).unwrap().count());
     let (directory, base) = (tempfile::tempdir().unwrap(), base_port());
     let _up = Up::again(directory.path(), &format!("--redis --consul --base-port {base}"));
+    std::os::unix::fs::symlink(root.join("examples"), directory.path().join("examples")).unwrap();
     let mut wrong = Vec::new();
     for page in pages {
         let differences = run(&read(&page), directory.path(), base);

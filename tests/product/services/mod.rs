@@ -1,9 +1,11 @@
-//! Discovery, Consul's API, DNS, configuration, ids, event streams, semaphores, barriers and latches, on real processes.
+//! Discovery, Consul's API, DNS, configuration, ids, event streams, semaphores, barriers and latches, on real
+//! processes.
 
 pub mod config;
 pub mod consul;
 pub mod discovery;
 pub mod dns;
+mod gateway;
 pub mod ids;
 pub mod mock;
 mod restore;

@@ -1,5 +1,5 @@
-//! Which command has which output formats. The format is checked before a command runs: one that failed after its change would be
-//! repeated, and would count twice.
+//! Which command has which output formats. The format is checked before a command runs: one that failed after its
+//! change would be repeated, and would count twice.
 
 use super::failure::Failure;
 use super::global::Global;
@@ -19,6 +19,7 @@ fn missing(command: &Command, is_etcdctl: bool) -> Option<&'static [Format]> {
     Some(match command {
         C::Lock(arguments) => return arguments.missing_formats(is_etcdctl),
         C::MakeMirror(_) | C::Options | C::Completion(_) | C::Version => return None,
+        C::Gateway(_) | C::Sidecar(_) => return None,
         C::Set(values::Set::Members(_)) | C::Hash(values::Hash::Fields(_)) => &[Protobuf, Table],
         C::Member(member::Command::Place(_) | member::Command::Drain(_)) | C::MoveLeader(_) => {
             &[Fields, Table]
@@ -51,6 +52,7 @@ fn missing(command: &Command, is_etcdctl: bool) -> Option<&'static [Format]> {
         | C::Barrier(_)
         | C::Semaphore(_)
         | C::Config(_)
+        | C::Route(_)
         | C::Service(_) => &[Fields, Protobuf],
         C::Compaction(_)
         | C::Member(_)

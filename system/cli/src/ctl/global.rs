@@ -91,8 +91,8 @@ pub struct Global {
     security: Security,
 }
 
-/// Whom to believe and who to be; and flags of etcdctl that need DNS, which this client does not ask: using one of those
-/// is an error, never ignored.
+/// Whom to believe and who to be; and flags of etcdctl that need DNS, which this client does not ask: using one of
+/// those is an error, never ignored.
 #[derive(Debug, Clone, Args)]
 struct Security {
     /// Who may vouch for the members: a bundle of authorities in PEM [default: the system's]

@@ -29,6 +29,7 @@ mod endpoint_print;
 mod eventual;
 mod failure;
 mod formats;
+mod gateway;
 mod get;
 mod global;
 mod guard;
@@ -50,6 +51,7 @@ mod member;
 mod move_leader;
 mod output;
 mod password;
+mod program;
 mod put;
 mod quote;
 mod ring;
@@ -90,6 +92,8 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    // The aliases keep the abbreviations that later commands have made ambiguous.
+    #[command(alias = "g")]
     Get(Box<get::Arguments>),
     Put(put::Arguments),
     Del(del::Arguments),
@@ -149,6 +153,9 @@ enum Command {
     Semaphore(Box<semaphore::Arguments>),
     Config(Box<config::Arguments>),
     Service(Box<service::Arguments>),
+    Route(Box<gateway::route::Arguments>),
+    Gateway(Box<gateway::serve::Arguments>),
+    Sidecar(Box<gateway::sidecar::Arguments>),
     /// Enable or disable authentication
     #[command(subcommand)]
     Auth(auth::Command),
@@ -156,7 +163,7 @@ enum Command {
     #[command(subcommand)]
     User(user::Command),
     /// Adds, lists and changes roles
-    #[command(subcommand)]
+    #[command(subcommand, alias = "ro")]
     Role(role::Command),
     /// Measures what a cluster bears: perf, datascale
     #[command(subcommand)]
@@ -192,8 +199,10 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 
 /// True for a command whose last word says that it changes nothing.
 fn only_reads(matches: &clap::ArgMatches) -> bool {
-    const READS: [&str; 9] =
-        ["get", "history", "list", "describe", "status", "save", "show", "read", "resolve"];
+    const READS: [&str; 10] = [
+        "explain", "get", "history", "list", "describe", "status", "save", "show", "read",
+        "resolve",
+    ];
     matches.subcommand().is_some_and(|(word, below)| match below.subcommand() {
         Some(_) => only_reads(below),
         None => READS.contains(&word),
@@ -264,6 +273,9 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Semaphore(arguments) => semaphore::run(*arguments, global).await,
         Command::Config(arguments) => config::run(*arguments, global).await,
         Command::Service(arguments) => service::run(*arguments, global).await,
+        Command::Route(arguments) => gateway::route::run(*arguments, global).await,
+        Command::Gateway(arguments) => gateway::serve::run(*arguments, global).await,
+        Command::Sidecar(arguments) => gateway::sidecar::run(*arguments, global).await,
         Command::Auth(command) => auth::run(command, global).await,
         Command::User(command) => user::run(command, global).await,
         Command::Role(command) => role::run(command, global).await,

@@ -144,7 +144,7 @@ struct Query {
     local: bool,
 }
 
-fn label(text: &str) -> Result<(String, String), String> {
+pub fn label(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write KEY=VALUE")?;
     Ok((key.into(), value.into()))
 }
@@ -212,15 +212,20 @@ impl From<Heartbeat> for DiscoveryUpdateCheckRequest {
     }
 }
 
-pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
-    let mut output = global.output()?;
-    // The variable QUORATE_KEYSPACE is meant for the other commands of a shell.
+/// Refuses `--keyspace`. The variable `QUORATE_KEYSPACE` is meant for the other commands of a shell.
+pub fn refuse_keyspace(global: &Global) -> Result<(), Failure> {
     let is_named = |name: &&str| std::env::var("QUORATE_KEYSPACE").as_deref() != Ok(*name);
     if global.keyspace()?.filter(is_named).is_some_and(|name| name != DEFAULT_KEYSPACE) {
         return Err(Failure::arguments(
             "the cluster has one catalogue of services, in the default keyspace: leave out --keyspace",
         ));
     }
+    Ok(())
+}
+
+pub async fn run(arguments: Arguments, global: &Global) -> Result<(), Failure> {
+    let mut output = global.output()?;
+    refuse_keyspace(global)?;
     let client = global.client_of_cluster()?;
     match arguments.command {
         Command::Register(register) => {
@@ -292,7 +297,7 @@ fn changed(output: &mut Output, verb: &str, revision: i64, instance: Option<Serv
     output.line(line);
 }
 
-fn table(output: &mut Output, heading: &[&str], rows: Vec<Vec<String>>) {
+pub fn table(output: &mut Output, heading: &[&str], rows: Vec<Vec<String>>) {
     if output.format == Format::Table {
         output.table(heading, &rows);
     } else if !rows.is_empty() {

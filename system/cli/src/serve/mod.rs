@@ -13,6 +13,7 @@ mod process;
 use std::io::Write;
 use std::process::ExitCode;
 
+pub use process::raise_open_files;
 pub use quorate_flags::FlagError;
 use quorate_flags::{arguments, settings, table, value};
 use quorate_server::flags;

@@ -5,7 +5,7 @@ mod files;
 mod print;
 mod run;
 
-pub use arguments::Arguments;
+pub use arguments::{Arguments, ChangeFlags};
 
 use std::io::{IsTerminal as _, Read};
 use std::path::Path;
@@ -18,7 +18,7 @@ use quorate_config::{MASK, Values, import};
 use super::failure::{ERROR, Failure, INVALID_INPUT, IO, LOST_RACE};
 use super::global::Global;
 use super::waiting::wants_json;
-use arguments::{AudienceFlags, ChangeFlags, Command, EditFlags, FileFormat, ReadFlags};
+use arguments::{AudienceFlags, Command, EditFlags, FileFormat, ReadFlags};
 use print::Printer;
 
 /// Most bytes that a command reads from a file or the standard input.
@@ -69,6 +69,16 @@ pub async fn run(Arguments { app, command }: Arguments, global: &Global) -> Resu
         }
         Command::Run(flags) => run::run(&app.client, app.name, flags).await,
     }
+}
+
+/// Changes an app for another command, and prints the change as `config set` does.
+pub async fn set(
+    (name, global): (String, &Global),
+    request: pb::ConfigSetRequest,
+    change: ChangeFlags,
+) -> Result<(), Failure> {
+    let printer = Printer { is_json: wants_json(global)? };
+    App { client: global.client_of_cluster()?, name, printer }.set(request, change).await
 }
 
 /// The app that a command is about.
@@ -237,7 +247,7 @@ fn audience(AudienceFlags { instances, percent }: AudienceFlags) -> Option<pb::C
     is_given.then(|| pb::ConfigAudience { instances, percent: percent.unwrap_or(0) })
 }
 
-fn not_written(error: WriteError) -> Failure {
+pub fn not_written(error: WriteError) -> Failure {
     match error {
         WriteError::NotApplied(reason) if reason.code() == Some(tonic::Code::Aborted) => {
             Failure::call(LOST_RACE, &reason)
