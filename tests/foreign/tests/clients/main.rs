@@ -4,8 +4,9 @@
 //! share would pass there. Here nothing on the client's side is ours: the Rust crate `etcd-client`,
 //! the command line `etcdctl` (from Debian, and of the newest version where it was built), the official
 //! Go client with its concurrency, namespace and leasing packages, the npm package `etcd3`, and a few
-//! lines of Python that speak JSON. The Redis port meets redis-py's own tests, `redis-cli`, `redis-benchmark` and the npm packages
-//! `ioredis` and `redis`. Consul's API meets the tests of its Go client, npm `consul`, py-consul, Prometheus and HAProxy.
+//! lines of Python that speak JSON. The Redis port meets redis-py's own tests, `redis-cli`, `redis-benchmark` and the
+//! npm packages `ioredis` and `redis`. Consul's API meets the tests of its Go client, npm `consul`, py-consul,
+//! Prometheus and HAProxy.
 //!
 //! The server is the `quorate` binary that `QUORATE_BIN` names (by default the newer of
 //! `target/debug/quorate` and `target/release/quorate`), or a real etcd with
@@ -21,6 +22,7 @@ mod crate_watch_lease;
 mod etcdctl_admin;
 mod etcdctl_kv;
 mod eventsourcing;
+mod gateway;
 mod go_client;
 mod harness;
 mod node_etcd3;
