@@ -28,6 +28,7 @@ mod cpu;
 mod dataset;
 mod durability;
 mod failure;
+mod gateway;
 mod lines;
 mod load;
 mod null_server;
@@ -61,6 +62,8 @@ enum Command {
     Redis(redis::RedisArguments),
     /// Measure appends to event streams against UmaDB and NATS JetStream.
     Streams(streams::StreamsArguments),
+    /// Measure the gateway against HAProxy, Traefik, Caddy and the cache of nginx.
+    Gateway(gateway::GatewayArguments),
     /// Answer every call of the key-value service with an empty message (the `null` lines start this themselves).
     #[command(hide = true)]
     NullServer,
@@ -127,6 +130,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         Command::Etcd(arguments) => run::run(arguments)?,
         Command::Redis(arguments) => redis::run(arguments)?,
         Command::Streams(arguments) => streams::run(arguments)?,
+        Command::Gateway(arguments) => gateway::run(arguments)?,
         Command::NullServer => null_server::serve()?,
     }
     Ok(())

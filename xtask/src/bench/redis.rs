@@ -1,7 +1,8 @@
 //! `xtask bench redis`: compares a single Quorate member with Debian's redis-server, with the load of redis-benchmark.
 //!
-//! Both sync each write before they answer (`appendfsync always`), have their data on one file system, and are measured alternately. So the ratios compare the
-//! systems, and the rates depend on the machine. The last line loads a million keys into each, and compares the memory that this takes.
+//! Both sync each write before they answer (`appendfsync always`), have their data on one file system, and are measured
+//! alternately. So the ratios compare the systems, and the rates depend on the machine. The last line loads a million
+//! keys into each, and compares the memory that this takes.
 
 use super::cluster::free_ports;
 use super::cpu;
@@ -134,9 +135,10 @@ fn redis(directory: &Path, port: u16) -> Result<Server> {
     Server::start("redis", port, &mut command, &directory.join("redis.log"))
 }
 
-fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
+/// The command for a cluster of one member, with its ports for clients and peers.
+pub fn lone_member(binary: &Path, directory: &Path, ports: [u16; 2]) -> Command {
     let url = |port: u16| format!("http://127.0.0.1:{port}");
-    let (client, peer) = (url(ports[1]), url(ports[2]));
+    let (client, peer) = (url(ports[0]), url(ports[1]));
     let mut command = Command::new(binary);
     command.args([
         "serve".to_owned(),
@@ -147,12 +149,17 @@ fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
         format!("--listen-peer-urls={peer}"),
         format!("--initial-advertise-peer-urls={peer}"),
         format!("--initial-cluster=n1={peer}"),
-        format!("--listen-redis-urls=redis://127.0.0.1:{}", ports[0]),
     ]);
+    command
+}
+
+fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
+    let mut command = lone_member(binary, directory, [ports[1], ports[2]]);
+    command.arg(format!("--listen-redis-urls=redis://127.0.0.1:{}", ports[0]));
     Server::start("quorate", ports[0], &mut command, &directory.join("quorate.log"))
 }
 
-fn median(rates: &mut [f64]) -> f64 {
+pub fn median(rates: &mut [f64]) -> f64 {
     rates.sort_by(f64::total_cmp);
     rates[rates.len() / 2]
 }
