@@ -114,7 +114,8 @@ impl Process {
         Arc::new_cyclic(|me| Thread { process, id, has_ended: false.into(), me: me.clone() })
     }
 
-    /// Ends the process at once. With `power`, its computer loses what was not synced, and is silent until the next process starts.
+    /// Ends the process at once. With `power`, its computer loses what was not synced, and is silent until the next
+    /// process starts.
     pub fn kill(&self, power: bool) {
         if self.is_alive.swap(false, Relaxed) {
             self.world().network.set_power(self.computer.node, !power);

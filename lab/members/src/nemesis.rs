@@ -331,7 +331,8 @@ impl Nemesis<'_> {
         .await;
         self.injected.borrow_mut().has_forgotten = true;
         sleep(QUIET).await;
-        // A leader of Raft never sends entries again that a follower has acknowledged. Only new leaders repair the member.
+        // A leader of Raft never sends entries again that a follower has acknowledged. Only new leaders repair the
+        // member.
         for other in self.nodes().filter(|it| !std::ptr::eq(*it, node)) {
             let process = other.process.borrow().clone();
             self.hold(&[other], None, async {

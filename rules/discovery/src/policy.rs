@@ -1,7 +1,7 @@
 //! Which addresses the probes of a member may reach.
 //!
-//! Whoever registers a check makes the member send requests and show the answers. The policy keeps those requests away from
-//! machines that the operator has not named.
+//! Whoever registers a check makes the member send requests and show the answers. The policy keeps those requests away
+//! from machines that the operator has not named.
 
 use quorate_base::mutant;
 use std::fmt;

@@ -4,7 +4,8 @@
 //! of three does not cost every third call a refused connection. If no other endpoint is left, it is tried all the
 //! same. (tonic's own balanced channel keeps calling a dead endpoint, so it is not used.)
 //!
-//! Members of Quorate also say whom they suspect, and whether they are cut off themselves. Such endpoints are asked last.
+//! Members of Quorate also say whom they suspect, and whether they are cut off themselves. Such endpoints are asked
+//! last.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};

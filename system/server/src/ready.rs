@@ -1,9 +1,9 @@
 //! Says that this member is ready to serve clients, once that is true.
 //!
-//! As in etcd, a member is ready when it takes part in its cluster: a linearizable read through it succeeds, and it votes
-//! unless it was added as a learner. It answers before that, because a member without a quorum still has a status and
-//! its own state to show. The log, the service manager and gRPC's health service hear of it here; `/readyz` asks the same
-//! questions anew for each probe.
+//! As in etcd, a member is ready when it takes part in its cluster: a linearizable read through it succeeds, and it
+//! votes unless it was added as a learner. It answers before that, because a member without a quorum still has a status
+//! and its own state to show. The log, the service manager and gRPC's health service hear of it here; `/readyz` asks
+//! the same questions anew for each probe.
 
 use crate::config::Config;
 use quorate_member::service::Service;

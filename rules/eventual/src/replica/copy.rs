@@ -1,7 +1,7 @@
 //! Copies ranges of keys from other replicas, and deletes the partitions that this replica gave away.
 //!
-//! The replica asks for one [`Page`] at a time, and for the next one when the last one is on its disk. Each question carries the hash of the replica's own
-//! keys in that range, so equal pages are not sent.
+//! The replica asks for one [`Page`] at a time, and for the next one when the last one is on its disk. Each question
+//! carries the hash of the replica's own keys in that range, so equal pages are not sent.
 
 use super::Replica;
 use crate::ask::{Ask, Question, Told};
@@ -89,7 +89,8 @@ impl Copy {
 }
 
 impl<E: Engine> Replica<E> {
-    /// The epoch of the layout, once this replica has done its part in that phase of a move. The host reports it to the catalogue.
+    /// The epoch of the layout, once this replica has done its part in that phase of a move. The host reports it to the
+    /// catalogue.
     pub fn finished(&self) -> Option<u64> {
         let is_done = match self.layout.phase {
             Phase::Settled => false,
@@ -106,7 +107,8 @@ impl<E: Engine> Replica<E> {
         self.copy.tasks.is_empty() && self.is_durable(self.copy.written)
     }
 
-    /// Plans the work of a new layout. A write with W = 1 may be on any current owner, so a next owner copies from all of them.
+    /// Plans the work of a new layout. A write with W = 1 may be on any current owner, so a next owner copies from all
+    /// of them.
     pub(super) fn plan_copy(&mut self, now: Instant, adopted: Ticket) {
         let last_id = self.copy.last_id;
         self.copy = Copy { last_id, wakes: now, adopted, written: adopted, ..Copy::default() };
@@ -163,7 +165,8 @@ impl<E: Engine> Replica<E> {
         self.send(Ticket(0), to, Body::Ask(question), out);
     }
 
-    /// Answers a question for a page. Once the layout is durable, the view has every write of earlier epochs, and a restart cannot return to one.
+    /// Answers a question for a page. Once the layout is durable, the view has every write of earlier epochs, and a
+    /// restart cannot return to one.
     pub(super) fn page(&self, range: &KeyRange, is_serial: bool, unless: Option<u64>) -> Told {
         if !self.is_durable(self.copy.adopted) {
             return Told::Moved;
@@ -216,7 +219,8 @@ impl<E: Engine> Replica<E> {
                 }),
             }
         }
-        // A record that changed nothing may equal a write that is not durable yet, so the last page always waits for the disk.
+        // A record that changed nothing may equal a write that is not durable yet, so the last page always waits for
+        // the disk.
         if out.last_ticket() > before || self.copy.tasks.is_empty() {
             self.copy.written = out.last_ticket();
         }

@@ -32,7 +32,8 @@ pub enum HarshFault {
     ClockStep,
     /// The member finds 10 MiB of free space.
     FullDisk,
-    /// The member starts from a copy of its directory that is some seconds old. Consensus does not survive that in general.
+    /// The member starts from a copy of its directory that is some seconds old. Consensus does not survive that in
+    /// general.
     OlderCopy,
     /// Some clients of the member stop reading, and others give up at once.
     BadClients,
@@ -152,8 +153,8 @@ impl Nemesis<'_> {
         .await
     }
 
-    /// Restarts all voters but one in turn. A leader of Raft never sends entries again that a follower has acknowledged, so
-    /// only new leaders repair the strong keyspaces of a member with an older directory.
+    /// Restarts all voters but one in turn. A leader of Raft never sends entries again that a follower has
+    /// acknowledged, so only new leaders repair the strong keyspaces of a member with an older directory.
     async fn replace_leaders(&self, victim: usize) -> Result<(), String> {
         for other in self.crew.at(Place::Voter).into_iter().filter(|other| *other != victim) {
             sleep(NOTICE[0]).await;

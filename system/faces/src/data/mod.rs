@@ -1,8 +1,10 @@
 //! `quorate.v1.Data`: the keys of a keyspace, in terms that every kind of keyspace has.
 //!
-//! In strong keyspaces the service uses the same functions for rights, limits, fencing and large responses as etcd's services. [`served`] chooses the state
-//! that a response shows and says how old it can be, [`convert`] turns messages into the store's types, [`scan`] and [`watch`] serve the
-//! two streams, [`history`] reads earlier versions, [`once`] handles operation ids, and [`quorate_member::outcome`] says of each failed call whether it was applied. [`eventual`] is the service of eventual keyspaces, and [`sharded`] that of sharded ones.
+//! In strong keyspaces the service uses the same functions for rights, limits, fencing and large responses as etcd's
+//! services. [`served`] chooses the state that a response shows and says how old it can be, [`convert`] turns messages
+//! into the store's types, [`scan`] and [`watch`] serve the two streams, [`history`] reads earlier versions, [`once`]
+//! handles operation ids, and [`quorate_member::outcome`] says of each failed call whether it was applied. [`eventual`]
+//! is the service of eventual keyspaces, and [`sharded`] that of sharded ones.
 
 mod batch;
 mod convert;
@@ -22,12 +24,10 @@ use crate::data::served::{CallSession, Shown, check_level, linearizable_at};
 use prost::Message;
 use quorate_causal::Access;
 use quorate_member::access::leader_watch;
-use quorate_member::audit;
 use quorate_member::budget;
 use quorate_member::errors;
 use quorate_member::errors::{settled, unreadable};
 use quorate_member::known::Known;
-use quorate_member::load::measure;
 use quorate_member::service::Service;
 use quorate_store::touch::Span;
 use quorate_store::{Action, Answer, Caller, Delete, KeyRange, Range, Txn, TxnOp, validate};
@@ -36,7 +36,6 @@ use quorate_wire::native::v1::data_server::Data;
 use quorate_wire::native::v1::{operation, operation_result};
 use std::pin::Pin;
 use std::sync::Arc;
-use tokio::task::JoinSet;
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status};
 
@@ -147,7 +146,8 @@ impl DataService {
         Ok((answer, revision))
     }
 
-    /// If the conditions do not hold, the transaction reads their keys, so that the refusal can say which one is to blame.
+    /// If the conditions do not hold, the transaction reads their keys, so that the refusal can say which one is to
+    /// blame.
     fn transaction(
         &self,
         conditions: &[pb::Condition],

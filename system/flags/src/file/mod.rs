@@ -211,7 +211,8 @@ fn spelled_as_flag(key: &str) -> String {
     key.replace('_', "-").to_ascii_lowercase()
 }
 
-/// The warning for a key without a flag. A misspelt key is an error: if `client-cert-auht` were ignored, the member would let everybody in.
+/// The warning for a key without a flag. A misspelt key is an error: if `client-cert-auht` were ignored, the member
+/// would let everybody in.
 fn unknown(name: &str, pair: &Pair) -> Result<String, String> {
     let (written, key) = (&pair.key, spelled_as_flag(&pair.key));
     if ["ca-file", "peer-ca-file"].contains(&key.as_str()) {
@@ -370,7 +371,8 @@ impl<'a> Yaml<'a> {
     }
 }
 
-/// Replaces the key `<<` by the pairs of the maps that it names. A key of the map itself wins, and then the first of the others.
+/// Replaces the key `<<` by the pairs of the maps that it names. A key of the map itself wins, and then the first of
+/// the others.
 fn merged(mut pairs: Vec<Pair>) -> Result<Node, String> {
     let Some(at) = pairs.iter().position(|pair| pair.key == "<<") else {
         return Ok(Node::Map(pairs));
