@@ -13,7 +13,8 @@
 //! | clock jump | the time of day is wrong by seconds or hours, until the fault is over |
 //! | wipe | the member starts from a copy of its directory that is as old as the fault is long, or a new member replaces it |
 //!
-//! A third of the seeds have a single fault that lasts up to minutes, which is when availability is judged.
+//! A third of the seeds have a single fault that lasts up to minutes, which is when availability is judged. In a third
+//! of the others the power of all members fails, and one of them starts slowly.
 
 use crate::availability::LIMIT;
 use crate::cluster::{Cluster, Loss, Node};
@@ -76,6 +77,13 @@ pub fn plan(seed: u64, nodes: u64, forgets: bool) -> Plan {
             + Duration::from_secs(if dice.below(30) == 0 { dice.between(60, 150) } else { 4 });
         let at = Duration::from_millis(dice.between(500, 2_000));
         (plan.schedule, plan.chaos) = (vec![Strike { at, lasts, fault }], at + lasts);
+    } else if dice.below(3) == 0 {
+        let at = plan.chaos.mul_f64(dice.between(10, 70) as f64 / 100.0);
+        let slow = Fault::Slow { target: Target::Node(node), factor: 500 };
+        for (millis, fault) in [(300, Fault::CrashAll { power: true }), (2_000, slow)] {
+            plan.schedule.push(Strike { at, lasts: Duration::from_millis(millis), fault });
+        }
+        plan.schedule.sort_by_key(|strike| strike.at);
     }
     plan
 }

@@ -14,6 +14,7 @@ fn main() -> std::process::ExitCode {
 #[cfg(quorate_mutants)]
 mod hunt {
     use clap::Parser;
+    use quorate_base::mutant::Mutant;
     use quorate_mutants::hunt::{Budget, hunt};
     use quorate_mutants::table::table;
     use quorate_protocols::{mutants, registry};
@@ -30,10 +31,14 @@ mod hunt {
         /// Seeds of simulations for each mutant.
         #[arg(long, default_value_t = 2_000)]
         worlds: u64,
+        /// Search in this world of whole members, instead of the one that the mutant names.
+        #[arg(long)]
+        world: Option<String>,
     }
 
     pub(super) fn main() -> ExitCode {
-        let Arguments { ids, schedules, worlds } = Arguments::parse();
+        let Arguments { ids, schedules, worlds, world } = Arguments::parse();
+        let world = world.map(|name| &*name.leak());
         // Mutants make the product panic in many runs; those messages are not needed.
         std::panic::set_hook(Box::new(|_| {}));
         let budget = Budget { schedules, worlds };
@@ -51,7 +56,7 @@ mod hunt {
         let all = all.into_iter().filter(|mutant| has_runs(mutant.id));
         let wanted = all.filter(|mutant| ids.is_empty() || ids.contains(&mutant.id));
         for mutant in wanted {
-            match hunt(mutant, budget) {
+            match hunt(&Mutant { trap: world.unwrap_or(mutant.trap), ..*mutant }, budget) {
                 Ok(finding) => {
                     eprintln!("{:3} {}: {finding:?}", mutant.id, mutant.name);
                     found.push((mutant, finding));

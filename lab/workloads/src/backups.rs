@@ -79,9 +79,13 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
             let _ = attempt().await;
         }
     };
-    let probe = test.reads(KEYSPACES[0].0)?;
+    let (probe, members) = (test.reads(KEYSPACES[0].0)?, test.each_member("default")?);
     let mut judged = test
-        .act(("default", &journal, probe), async |actor| step(actor, &written).await, operator)
+        .act(
+            ("default", &journal, probe),
+            async |actor| step(actor, &members, &written).await,
+            operator,
+        )
         .await?
         .judged;
     if saved.borrow().is_none() {
@@ -136,13 +140,18 @@ fn judge(found: &[Vec<String>], before: &Numbers) -> Vec<String> {
 }
 
 /// The state of a client is its session and its last number. It gives a number up when a write fails.
-async fn step(actor: &mut Actor<(Option<Session>, u64)>, written: &RefCell<Numbers>) {
+async fn step(
+    actor: &mut Actor<(Option<Session>, u64)>,
+    members: &[Client],
+    written: &RefCell<Numbers>,
+) {
     actor.state.1 += 1;
     let (session, number) = (actor.state.0.get_or_insert_with(Session::new).clone(), actor.state.1);
     let key = key(actor.id, number);
     for (at, (name, ..)) in KEYSPACES.into_iter().enumerate() {
-        let data =
-            actor.client.keyspace(name).expect("the name is valid").data().in_session(&session);
+        // Only the session token tells the next member of a cut.
+        let member = &members[actor.dice.below(members.len() as u64) as usize];
+        let data = member.keyspace(name).expect("the name is valid").data().in_session(&session);
         if actor
             .record(("write", name, Value::Int(number as i64)), write(&data, &key, at == 3))
             .await
