@@ -1,4 +1,5 @@
-//! What every call needs, whichever face it comes through. Each step has one mechanism, so that a new face or service cannot forget it.
+//! What every call needs, whichever face it comes through. Each step has one mechanism, so that a new face or service
+//! cannot forget it.
 //!
 //! | step | module |
 //! |---|---|
@@ -9,14 +10,15 @@
 //! | what may it cost | [`large`] answers reserve memory from the [`budget`] before they are built |
 //! | what happened | [`outcome`], [`errors`], [`audit`], [`trace`], [`load`] |
 //!
-//! A change of a service is a pure function over a draft. `write/transact.rs` commits it if nothing that it has read has changed. Deletions of
-//! services pass quotas and the NOSPACE alarm. A range that only spans their records under `/quorate/` leaves them out.
+//! A change of a service is a pure function over a draft. `write/transact.rs` commits it if nothing that it has read
+//! has changed. Deletions of services pass quotas and the NOSPACE alarm. A range that only spans their records under
+//! `/quorate/` leaves them out.
 //!
-//! The response to a range in key order is never in memory as a whole. Its length is known from sums that every write updates, or from a first read
-//! on a thread of low priority. HTTP/2 then asks for one chunk after the other.
+//! The response to a range in key order is never in memory as a whole. Its length is known from sums that every write
+//! updates, or from a first read on a thread of low priority. HTTP/2 then asks for one chunk after the other.
 //!
-//! The users of group 0 judge the calls to all keyspaces (`access/users.rs`). The checks of rights also note which key a request uses, so every
-//! service is counted for the dashboard without code of its own.
+//! The users of group 0 judge the calls to all keyspaces (`access/users.rs`). The checks of rights also note which key
+//! a request uses, so every service is counted for the dashboard without code of its own.
 //!
 //! This crate is a layer of `quorate-server`. Its items are no API for other programs, and change between releases.
 
@@ -51,6 +53,7 @@ pub mod service;
 pub mod session;
 pub mod space;
 pub mod token;
-pub mod trace;
 pub mod version;
 pub mod write;
+
+pub use quorate_trace as trace;

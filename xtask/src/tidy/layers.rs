@@ -6,21 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The layers, from the bottom. A crate may depend on its own layer and on those below. Directories that are not here
 /// may depend on all.
-const LAYERS: [&[&str]; 10] = [
+const LAYERS: [&[&str]; 11] = [
     &["protocols/"],
     &["rules/"],
     &["system/env", "system/flags", "system/tls", "system/resp", "system/dns", "system/consul"],
-    &["system/wire", "system/storage"],
+    &["system/wire", "system/storage", "system/trace"],
     &["system/host"],
     &["system/member"],
     &["system/services"],
     &["system/faces"],
     &["system/server"],
-    &["system/client", "system/gateway"],
+    &["system/client"],
+    &["system/gateway"],
 ];
 
-/// The client is the last layer because no member uses it. It knows nothing from this layer on either.
-const FIRST_OF_A_MEMBER: usize = 4;
+/// The layers of a member. Client and gateway stand above them because no member uses them, and know none of them.
+const OF_A_MEMBER: std::ops::Range<usize> = 4..9;
 
 /// Whether the crate in one directory may depend on the crate in another.
 pub fn may_use(user: &str, used: &str) -> bool {
@@ -33,7 +34,7 @@ pub fn may_use(user: &str, used: &str) -> bool {
     match (layer(user), layer(used)) {
         (None, _) => true,
         (Some(_), None) => false,
-        (Some(user), Some(used)) if user + 1 == LAYERS.len() => used < FIRST_OF_A_MEMBER,
+        (Some(user), Some(used)) if user >= OF_A_MEMBER.end && OF_A_MEMBER.contains(&used) => false,
         (Some(user), Some(used)) => used <= user,
     }
 }

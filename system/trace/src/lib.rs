@@ -11,6 +11,10 @@
 //! The messages of `opentelemetry.proto` are in [`proto`], without the OpenTelemetry libraries: see
 //! docs/internals/decisions/0002-traces-without-a-library.md.
 
+#![forbid(unsafe_code)]
+#![deny(missing_docs)]
+#![cfg_attr(test, allow(clippy::disallowed_methods, clippy::disallowed_types))]
+
 mod context;
 mod export;
 mod proto;
@@ -81,6 +85,23 @@ impl Tracer {
         headers: &http::HeaderMap,
         peer: Option<SocketAddr>,
     ) -> Option<Span> {
+        let mut span = self.request(|| format!("{service}/{method}"), headers)?;
+        span.attribute("rpc.system", Value::Text("grpc".to_owned()));
+        span.attribute("rpc.service", Value::Text(service.to_owned()));
+        span.attribute("rpc.method", Value::Text(method.to_owned()));
+        if let Some(peer) = peer {
+            span.attribute("network.peer.address", Value::Text(peer.ip().to_string()));
+            span.attribute("network.peer.port", Value::Number(peer.port().into()));
+        }
+        Some(span)
+    }
+
+    /// Begins the span of any request to this server, if it is to be recorded.
+    pub fn request(
+        self: &Arc<Tracer>,
+        name: impl FnOnce() -> String,
+        headers: &http::HeaderMap,
+    ) -> Option<Span> {
         let remote = Remote::of(headers);
         let (trace, parent, state) = match remote {
             Some(remote) if !remote.sampled => return None,
@@ -92,15 +113,7 @@ impl Tracer {
             return None;
         }
         let ids = SpanIds { trace, span: self.ids.span(), state };
-        let mut span = self.begin(ids, parent, format!("{service}/{method}"), true);
-        span.attribute("rpc.system", Value::Text("grpc".to_owned()));
-        span.attribute("rpc.service", Value::Text(service.to_owned()));
-        span.attribute("rpc.method", Value::Text(method.to_owned()));
-        if let Some(peer) = peer {
-            span.attribute("network.peer.address", Value::Text(peer.ip().to_string()));
-            span.attribute("network.peer.port", Value::Number(peer.port().into()));
-        }
-        Some(span)
+        Some(self.begin(ids, parent, name(), true))
     }
 
     fn begin(self: &Arc<Tracer>, ids: SpanIds, parent: u64, name: String, is_call: bool) -> Span {
@@ -157,6 +170,18 @@ impl Span {
             | Code::Unauthenticated => false,
         };
         self.span.as_mut().expect("not ended").is_error = is_error;
+    }
+
+    /// Sets the status of an answer of HTTP.
+    pub fn answers_with(&mut self, status: u16) {
+        self.attribute("http.response.status_code", Value::Number(status.into()));
+        self.span.as_mut().expect("not ended").is_error = status >= 500;
+    }
+
+    /// The header `traceparent` that makes this span the parent of those of another server.
+    pub fn traceparent(&self) -> http::HeaderValue {
+        let SpanIds { trace, span, .. } = &self.span.as_ref().expect("not ended").ids;
+        format!("00-{trace:032x}-{span:016x}-01").try_into().expect("only ASCII")
     }
 
     /// This span, as the parent of further spans.
