@@ -81,7 +81,7 @@ impl Default for Backoff {
 
 impl Backoff {
     /// A random pause after this many attempts.
-    fn pause(&self, attempts: usize, dice: &mut Dice) -> Duration {
+    pub fn pause(&self, attempts: usize, dice: &mut Dice) -> Duration {
         let nanos = |pause: Duration| u64::try_from(pause.as_nanos()).unwrap_or(u64::MAX);
         let doublings = u32::try_from(attempts.saturating_sub(1)).unwrap_or(u32::MAX);
         let factor = if mutant!(RESILIENCE_663_PAUSE_OVERFLOWS) {
@@ -149,8 +149,8 @@ impl fmt::Display for Reason {
 pub struct GiveUp {
     /// Why there is no further attempt.
     pub reason: Reason,
-    /// True if any attempt of the call, not only the last one, may have been executed or may still be. Then a refusal in
-    /// the last answer says only that the last attempt changed nothing.
+    /// True if any attempt of the call, not only the last one, may have been executed or may still be. Then a refusal
+    /// in the last answer says only that the last attempt changed nothing.
     pub in_doubt: bool,
 }
 

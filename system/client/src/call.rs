@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use prost::Message;
+use quorate_resilience::Backoff;
 use tokio::time::Instant;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::{Code, Request, Response, Status};
@@ -20,9 +21,13 @@ use crate::options::Credentials;
 use crate::picker::Slot;
 use crate::{Client, MAX_ATTEMPTS};
 
-/// Pause after every endpoint was tried once. It doubles after each round, up to the longest.
-const FIRST_PAUSE: Duration = Duration::from_millis(25);
-const LONGEST_PAUSE: Duration = Duration::from_millis(400);
+/// The random pauses after every endpoint was tried once, so that clients that have failed together do not return
+/// together.
+const BACKOFF: Backoff = Backoff {
+    attempts: MAX_ATTEMPTS as u32,
+    first_pause: Duration::from_millis(50),
+    longest_pause: Duration::from_millis(800),
+};
 
 /// Whether a call may change data, which decides when it may be retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +46,7 @@ type Exchange<'a> = Pin<Box<dyn Future<Output = Result<Bytes, Error>> + Send + '
 pub(crate) struct Attempts {
     tried: Vec<usize>,
     pub(crate) made: usize,
-    pause: Duration,
+    rounds: usize,
     /// The endpoint that is being asked.
     asking: Option<Asking>,
     /// Why endpoints of this round could not be reached.
@@ -295,11 +300,10 @@ impl Client {
 
 impl Attempts {
     pub(crate) fn new() -> Self {
-        let pause = FIRST_PAUSE;
         Self {
             tried: Vec::new(),
             made: 0,
-            pause,
+            rounds: 0,
             asking: None,
             reasons: Vec::new(),
             earlier_reasons: Vec::new(),
@@ -317,8 +321,8 @@ impl Attempts {
             Some(picked) => picked,
             None => {
                 self.asking = None;
-                tokio::time::sleep(self.pause).await;
-                self.pause = (self.pause * 2).min(LONGEST_PAUSE);
+                self.rounds += 1;
+                tokio::time::sleep(BACKOFF.pause(self.rounds, &mut picker.dice())).await;
                 self.tried.clear();
                 self.mistaken = 0;
                 let reasons = std::mem::take(&mut self.reasons);

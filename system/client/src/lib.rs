@@ -3,9 +3,9 @@
 #![doc = concat!("```no_run\n", include_str!("../examples/greeting.rs"), "```")]
 //!
 //! [`Client`] is a cheap handle over one channel per endpoint. A call asks the endpoints in turn and skips those that
-//! cannot be reached, or that the members suspect. The client retries what etcd's own clients retry: reads when a member is unavailable, writes only
-//! when they were never sent. An [`Error`] says whether a failed write was not applied or whether that is unknown, and
-//! carries etcd's text.
+//! cannot be reached, or that the members suspect. The client retries what etcd's own clients retry: reads when a
+//! member is unavailable, writes only when they were never sent. An [`Error`] says whether a failed write was not
+//! applied or whether that is unknown, and carries etcd's text.
 //!
 //! [`Kv`] reads and writes plain bytes. [`compare`] and [`op`] make the conditions and operations of a transaction.
 //!
@@ -39,6 +39,7 @@ mod keep_alive;
 mod kv;
 mod line;
 mod native_calls;
+mod near_cache;
 pub mod op;
 mod opener;
 mod options;
@@ -56,6 +57,7 @@ pub use fence::Fence;
 pub use keep_alive::KeepAlive;
 pub use kv::Kv;
 pub use line::Place;
+pub use near_cache::NearCache;
 pub use options::{Credentials, Options, Tls};
 pub use quorate_wire::etcd;
 pub use quorate_wire::native::v1 as native;
@@ -100,7 +102,8 @@ impl Client {
         Self::over(options, None)
     }
 
-    /// Prepares a client whose calls go through a [`Transport`], for instance into a simulator. The endpoints are names that the transport knows.
+    /// Prepares a client whose calls go through a [`Transport`], for instance into a simulator. The endpoints are names
+    /// that the transport knows.
     ///
     /// # Errors
     /// [`Error::Settings`] if there is no endpoint.
@@ -139,7 +142,8 @@ impl Client {
         Ok(Self { keyspace: self.keyspace.clone(), ..client })
     }
 
-    /// A client for another keyspace, over the same connections. Calls about users and members concern the whole cluster.
+    /// A client for another keyspace, over the same connections. Calls about users and members concern the whole
+    /// cluster.
     ///
     /// # Errors
     /// [`Error::Settings`] if the name has characters that no keyspace has.

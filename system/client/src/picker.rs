@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use quorate_base::Dice;
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
 use quorate_wire::native::v1::GossipAvoidResponse;
 use tokio::time::Instant;
@@ -129,6 +130,7 @@ impl Slot {
 pub(crate) struct Picker {
     slots: Vec<Slot>,
     next: AtomicUsize,
+    seed: u64,
 }
 
 impl Picker {
@@ -160,7 +162,14 @@ impl Picker {
                 advice: Mutex::default(),
             });
         }
-        Ok(Self { slots, next: AtomicUsize::new(0) })
+        // A transport may be a simulation, whose runs must repeat.
+        let seed = if transport.is_some() { 0 } else { quorate_env::random() };
+        Ok(Self { slots, next: AtomicUsize::new(0), seed })
+    }
+
+    /// Random numbers that differ after each pick.
+    pub(crate) fn dice(&self) -> Dice {
+        Dice::new(self.seed ^ self.next.load(Ordering::Relaxed) as u64)
     }
 
     /// How many endpoints there are.

@@ -82,3 +82,29 @@ async fn typed_and_adaptive_calls_work_at_real_members() {
         ["any", endpoints[2], "MTE="]
     );
 }
+
+#[tokio::test]
+async fn a_near_cache_follows_writes_and_ages_out_without_its_cluster() {
+    let mut cluster = Cluster::single(&[]).await;
+    let client = Client::with_endpoints([cluster.endpoint(0)]).unwrap();
+    let cache = client.near_cache("near/", 1 << 20, LIMIT * 100).await.unwrap();
+    let (first, second) = tokio::join!(cache.get("near/a"), cache.get("near/a"));
+    assert_eq!((first.unwrap(), second.unwrap(), cache.hit_rate().hits), (None, None, 1));
+    for value in (0..50).map(|number| number.to_string()) {
+        cache.put("near/a", &value).await.unwrap();
+        assert_eq!(cache.get("near/a").await.unwrap().unwrap(), value);
+    }
+    client.kv().put("near/a", "theirs").await.unwrap();
+    let is_new = async || cache.get("near/a").await.unwrap().is_some_and(|it| it == "theirs");
+    crate::support::eventually("the watch tells of the write", LIMIT, is_new).await;
+    cache.delete("near/a").await.unwrap();
+    assert_eq!(cache.get("near/a").await.unwrap(), None);
+    let brief = client.near_cache("near/", 1 << 20, Duration::from_millis(200)).await.unwrap();
+    brief.get("near/a").await.unwrap();
+    cluster.signal(0, rustix::process::Signal::STOP);
+    let soon = Duration::from_millis(300);
+    assert_eq!(tokio::time::timeout(soon, cache.get("near/a")).await.unwrap().unwrap(), None);
+    tokio::time::sleep(soon).await;
+    assert!(tokio::time::timeout(soon, brief.get("near/a")).await.is_err(), "it asks the cluster");
+    cluster.kill(0);
+}
