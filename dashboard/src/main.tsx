@@ -13,6 +13,7 @@ import { Laboratory } from "./lab/page";
 import { Access } from "./pages/access";
 import { Configuration } from "./pages/configuration";
 import { Faults } from "./pages/faults";
+import { Gateways } from "./pages/gateways";
 import { HeatMap } from "./pages/heat";
 import { Keys } from "./pages/keys";
 import { Keyspaces } from "./pages/keyspaces";
@@ -35,6 +36,7 @@ const pages = (): [string, string, string, FunctionComponent][] => [
   ["leases", "l", t("Leases and locks"), Leases],
   ["heat", "h", t("Heat map"), HeatMap],
   ["services", "s", t("Services"), Services],
+  ["gateways", "w", t("Gateways"), Gateways],
   ["configuration", "c", t("Configuration"), Configuration],
   ["streams", "e", t("Streams"), Streams],
   ["access", "u", t("Users and roles"), Access],
@@ -66,7 +68,8 @@ function onKey(event: KeyboardEvent) {
   event.stopPropagation();
 }
 
-// Global shortcuts take precedence over those of a page: `g p` opens the keyspaces, although `p` selects an event in the laboratory.
+// Global shortcuts take precedence over those of a page: `g p` opens the keyspaces, although `p` selects an event in
+// the laboratory.
 addEventListener("keydown", onKey, { capture: true });
 
 function Shortcuts() {

@@ -21,7 +21,7 @@ export const user = stored<string>("user", "", "sessionStorage");
 export const needsLogin = signal(false);
 
 /** The gRPC codes that the page tells apart. */
-export const Code = { PermissionDenied: 7, Unimplemented: 12, Unavailable: 14, Unauthenticated: 16 };
+export const Code = { NotFound: 5, PermissionDenied: 7, Unimplemented: 12, Unavailable: 14, Unauthenticated: 16 };
 
 /** The codes after which a change may have been applied, unless the member says more. */
 const UNCERTAIN = [1, 2, 4, 13, 14, 15];
