@@ -6,6 +6,7 @@
 use super::cluster::free_ports;
 use super::cpu;
 use super::failure::{Failure, Result, file_failure, io_failure};
+use super::gateway_faults;
 use super::redis::{lone_member, median};
 use clap::Args;
 use std::io::{Read as _, Write as _};
@@ -23,6 +24,9 @@ pub struct GatewayArguments {
     /// Rounds of three seconds for each proxy; the report shows the medians.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=99))]
     rounds: u32,
+    /// The requests that are sent while instances are killed.
+    #[arg(long, default_value_t = 1_000_000)]
+    requests: u64,
 }
 
 const NGINX: &str = "nginx -e stderr -p . -c";
@@ -192,8 +196,30 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
     let lines = [("quorate", &ours, "/plain"), ("quorate, cached", &ours, "/cached")];
     let lines: Vec<_> =
         lines.into_iter().chain(peers.iter().map(|it| (it.name, it, "/plain"))).collect();
+    compare(&lines, arguments.rounds)?;
+    let change = |number: String| {
+        let begun = Instant::now();
+        route(&format!("new{number}"), to.clone())?;
+        ours.until_serves(&format!("/new{number}")).map(|()| begun.elapsed())
+    };
+    let changes = (0..20).map(|number| change(number.to_string())).collect::<Result<Vec<_>>>()?;
+    println!(
+        "from `route add` to its use, the longest of 20: {:.0?}",
+        changes.iter().max().unwrap_or(&Duration::ZERO)
+    );
+    let add = |name: &str, rest: String| {
+        route(name, rest).and_then(|()| change(format!("-{name}")).map(drop))
+    };
+    gateway_faults::run(ours.port, arguments.requests, directory, &add)?;
+    let sink = TcpListener::bind("127.0.0.1:0").map_err(io_failure("listen"))?;
+    add("upload", format!("--to {}", sink.local_addr().map_err(io_failure("listen"))?))?;
+    measure_memory(&ours, sink)
+}
+
+/// Prints the medians of each line: its name, its server and its path.
+fn compare(lines: &[(&str, &Server, &str)], count: u32) -> Result<()> {
     let mut rounds = vec![Vec::new(); lines.len()];
-    for index in (0..arguments.rounds).flat_map(|_| 0..lines.len()) {
+    for index in (0..count).flat_map(|_| 0..lines.len()) {
         rounds[index].push(lines[index].1.measure(lines[index].2)?);
     }
     println!("{:<16} {:>10} {:>14}", "", "requests/s", "µs per request");
@@ -202,20 +228,7 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
             [0, 1].map(|at| median(&mut Vec::from_iter(rounds.iter().map(|it| it[at]))));
         println!("{name:<16} {rate:>10.0} {time:>14.1}");
     }
-    let change = |number| {
-        let begun = Instant::now();
-        route(&format!("new{number}"), to.clone())?;
-        ours.until_serves(&format!("/new{number}")).map(|()| begun.elapsed())
-    };
-    let changes = (0..20).map(change).collect::<Result<Vec<_>>>()?;
-    println!(
-        "from `route add` to its use, the longest of 20: {:.0?}",
-        changes.iter().max().unwrap_or(&Duration::ZERO)
-    );
-    let sink = TcpListener::bind("127.0.0.1:0").map_err(io_failure("listen"))?;
-    route("upload", format!("--to {}", sink.local_addr().map_err(io_failure("listen"))?))?;
-    route("last", to.clone()).and_then(|()| ours.until_serves("/last"))?;
-    measure_memory(&ours, sink)
+    Ok(())
 }
 
 fn measure_memory(ours: &Server, sink: TcpListener) -> Result<()> {

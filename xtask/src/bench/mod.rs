@@ -29,6 +29,7 @@ mod dataset;
 mod durability;
 mod failure;
 mod gateway;
+mod gateway_faults;
 mod lines;
 mod load;
 mod null_server;
@@ -67,6 +68,13 @@ enum Command {
     /// Answer every call of the key-value service with an empty message (the `null` lines start this themselves).
     #[command(hide = true)]
     NullServer,
+    /// An instance behind the gateway (`bench gateway` starts this itself).
+    #[command(hide = true)]
+    Instance {
+        port: u16,
+        /// The time for each answer.
+        millis: u64,
+    },
 }
 
 /// One of the two compared systems.
@@ -131,6 +139,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         Command::Redis(arguments) => redis::run(arguments)?,
         Command::Streams(arguments) => streams::run(arguments)?,
         Command::Gateway(arguments) => gateway::run(arguments)?,
+        Command::Instance { port, millis } => gateway_faults::instance(*port, *millis)?,
         Command::NullServer => null_server::serve()?,
     }
     Ok(())
