@@ -27,3 +27,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot read a route: see `quorate route list`"
+      - alert: QuorateGatewayWithoutCluster
+        expr: rate(quorate_gateway_watch_errors_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot follow its routes, and uses the last known ones"

@@ -326,8 +326,10 @@ fn eviction(text: &str) -> Result<Eviction, String> {
 }
 
 fn rate(text: &str, burst: Option<&str>) -> Result<RateLimiterSettings, String> {
-    let (calls, per) = text.split_once('/').ok_or("write a rate such as 100/s or 5/10m")?;
-    let (calls, per) = (count(calls, 1_000_000)?, time(per).or_else(|_| time(&format!("1{per}")))?);
+    let wrong = "write a rate such as 100/s, 10/m or 5/2h";
+    let (calls, per) = text.split_once('/').ok_or(wrong)?;
+    let per = time(per).or_else(|_| time(&format!("1{per}"))).map_err(|_| wrong)?;
+    let calls = count(calls, 1_000_000)?;
     let burst = burst.map_or(Ok(calls), |burst| count(burst, 1_000_000))?;
     let settings = RateLimiterSettings { calls, per, burst };
     RateLimiter::new(settings).map(|_| settings).map_err(|error| error.to_string())

@@ -29,7 +29,7 @@ const fn many(name: &'static str, value: &'static str, help: &'static str) -> Se
 pub const SETTINGS: &[Setting] = &[
     many("host", "HOST", "Only requests for this host; *.HOST for all below it"),
     once("path", "PREFIX", "Only paths that begin with these segments"),
-    many("method", "METHOD", "Only requests with this method"),
+    many("method", "METHOD", "Only requests with this method; GET includes HEAD"),
     many("header", "NAME[: VALUE]", "Only requests with this header"),
     many("to", "TARGET[=WEIGHT]", "SERVICE, TAG.SERVICE, or HOST:PORT with commas; several share the requests"),
     once("strip-prefix", "", "Remove the prefix from the path"),
@@ -45,7 +45,7 @@ pub const SETTINGS: &[Setting] = &[
     once("timeout", "TIME", "The time until an answer begins [default: 30s; none for gRPC]"),
     once("attempt-timeout", "TIME", "The same for one attempt"),
     once("attempts", "COUNT", "How often an idempotent request may be sent [default: 3]"),
-    once("breaker", "TIME", "Refuse requests for this time when more than half of the last 20 have failed"),
+    once("breaker", "TIME", "Refuse requests for this time when most of the last 10 to 20 got 502, 503 or 504"),
     once("max-requests", "COUNT", "Refuse a request while so many are running"),
     once("rate", "COUNT/TIME", "The requests that each client may send, such as 100/s"),
     once("burst", "COUNT", "How many of them may come at once [default: all]"),

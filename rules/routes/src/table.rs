@@ -1,6 +1,7 @@
 //! Finds the route of a request.
 
 use crate::{Route, headers, path};
+use http::Method;
 use http::request::Parts;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -80,9 +81,11 @@ fn mismatch(route: &Route, request: &Parts) -> Option<&'static str> {
         let mut values = request.headers.get_all(name).iter();
         values.any(|value| wanted.as_ref().is_none_or(|wanted| wanted == value))
     };
+    let allows =
+        |it: &Method| *it == request.method || *it == Method::GET && request.method == Method::HEAD;
     if path::after(&route.path, request.uri.path()).is_none() {
         Some("another path")
-    } else if !route.methods.is_empty() && !route.methods.contains(&request.method) {
+    } else if !route.methods.is_empty() && !route.methods.iter().any(allows) {
         Some("another method")
     } else {
         (!route.headers.iter().all(has)).then_some("a header is missing or differs")

@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 
 /// The metrics without their prefix, with type and meaning.
 #[rustfmt::skip]
-const METRICS: [(&str, &str, &str); 12] = [
+const METRICS: [(&str, &str, &str); 13] = [
     ("requests_total", "counter", "Requests that have ended, by route and status."),
     ("errors_total", "counter", "Requests without a whole answer of an instance, by cause."),
     ("degraded_total", "counter", "Stale and fixed answers."),
@@ -29,6 +29,7 @@ const METRICS: [(&str, &str, &str); 12] = [
     ("breaker_open", "gauge", "1 while the breaker of a target is not closed."),
     ("unrouted_total", "counter", "Requests that are invalid or have no route."),
     ("invalid_routes", "gauge", "Stored routes that cannot be read."),
+    ("watch_errors_total", "counter", "Attempts to follow routes or instances that have failed."),
     ("lost_log_lines_total", "counter", "Lines that the access log could not take."),
 ];
 
@@ -72,11 +73,10 @@ fn status(live: &Live) -> Value {
             "instances": instances.collect::<Vec<_>>(),
         })
     });
-    let asked: u64 = counts.cache.values().sum();
     json!({
         "name": live.route.name, "targets": targets.collect::<Vec<_>>(), "requests": counts.requests,
         "errors": counts.errors, "retries": counts.retries,
-        "hit_rate": (asked > 0).then(|| *counts.cache.get("hit").unwrap_or(&0) as f64 / asked as f64),
+        "hit_rate": counts.hit_rate(),
     })
 }
 
@@ -135,6 +135,7 @@ fn metrics(state: &State) -> String {
     let mut samples = Samples::default();
     state.routes().iter().for_each(|live| samples.add_route(live));
     samples.add("unrouted_total", "", state.unrouted.load(Relaxed));
+    samples.add("watch_errors_total", "", state.watch_errors.load(Relaxed));
     samples.add("invalid_routes", "", state.invalid_routes.load(Relaxed));
     samples.add(
         "lost_log_lines_total",

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 /// An answer of an instance that has begun.
@@ -20,20 +21,28 @@ pub struct Stream {
 #[derive(Default)]
 pub struct Download {
     whole: Bytes,
-    stream: Option<Stream>,
+    stream: Option<Box<Stream>>,
     pub fill: Option<Box<Fill>>,
-    pub record: Option<Record>,
+    pub record: Option<Box<Record>>,
+    /// Keeps the connection of the client from being parked.
+    pub running: Option<Arc<()>>,
 }
 
 impl From<Bytes> for Download {
     fn from(whole: Bytes) -> Download {
-        Download { whole, stream: None, fill: None, record: None }
+        Download { whole, stream: None, fill: None, record: None, running: None }
     }
 }
 
 impl From<Stream> for Download {
     fn from(stream: Stream) -> Download {
-        Download { whole: Bytes::new(), stream: Some(stream), fill: None, record: None }
+        Download {
+            whole: Bytes::new(),
+            stream: Some(stream.into()),
+            fill: None,
+            record: None,
+            running: None,
+        }
     }
 }
 
@@ -44,8 +53,8 @@ impl Download {
     }
 
     fn complete(&mut self) {
-        if let Some(Stream { connection, .. }) = self.stream.take() {
-            connection.release();
+        if let Some(stream) = self.stream.take() {
+            stream.connection.release();
             self.fill.take().into_iter().for_each(|fill| fill.complete());
         }
     }

@@ -45,7 +45,7 @@ pub fn instances_of(found: &[ServiceInstance]) -> Vec<Instance> {
 
 /// What the cluster has told last. It is also the format of the state file.
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct Known {
+pub struct Known {
     /// The stored text of each route.
     routes: Option<BTreeMap<String, String>>,
     /// For each service: address, weight, zone and TLS of its instances.
@@ -56,6 +56,7 @@ enum News {
     Routes(BTreeMap<String, String>),
     Purges(BTreeMap<String, String>),
     Instances(Destination, Vec<Instance>),
+    Failed,
 }
 
 struct Follower {
@@ -69,9 +70,8 @@ struct Follower {
     news: mpsc::Sender<News>,
 }
 
-pub async fn run(state: Arc<State>, ready: oneshot::Sender<()>) {
+pub async fn run(state: Arc<State>, known: Known, ready: oneshot::Sender<()>) {
     let ((news, mut received), mut tasks) = (mpsc::channel(16), JoinSet::new());
-    let known = state.options.state_file.as_deref().map(load).unwrap_or_default();
     let (to_save, unsaved) = watch::channel(Known::default());
     state.options.state_file.clone().map(|path| tasks.spawn(save(path, unsaved)));
     if let Some(app) = &state.options.routes {
@@ -95,9 +95,12 @@ pub async fn run(state: Arc<State>, ready: oneshot::Sender<()>) {
             None => received.recv().await,
         };
         let Some(news) = news else { continue };
+        let is_new = !matches!(news, News::Failed);
         has_routes |= matches!(news, News::Routes(_));
         follower.take(news);
-        to_save.send_replace(follower.known.clone());
+        if is_new {
+            to_save.send_replace(follower.known.clone());
+        }
         while follower.tasks.try_join_next().is_some() {}
     }
 }
@@ -105,6 +108,7 @@ pub async fn run(state: Arc<State>, ready: oneshot::Sender<()>) {
 impl Follower {
     fn take(&mut self, news: News) {
         match news {
+            News::Failed => drop(self.state.watch_errors.fetch_add(1, Relaxed)),
             News::Routes(routes) => {
                 self.known.routes = Some(routes);
                 self.prepare();
@@ -232,10 +236,9 @@ async fn pass_on(
         Err(error) => {
             let kind = format!("{:?}", error.code());
             if std::mem::replace(last, kind) != *last {
-                tracing::warn!(
-                    "{what} cannot be followed, so the last known state stays in use: {error}"
-                );
+                tracing::warn!("{what} cannot be followed for now: {error}");
             }
+            let _ = news.send(News::Failed).await;
             sleep(PAUSE).await;
         }
     }
@@ -268,12 +271,14 @@ async fn watch_service(client: Client, service: Destination, news: mpsc::Sender<
     }
 }
 
-fn load(path: &Path) -> Known {
-    let Ok(file) = std::fs::read(path) else { return Known::default() };
-    serde_json::from_slice(&file).unwrap_or_else(|error| {
-        tracing::warn!("the state file {} is ignored: {error}", path.display());
-        Known::default()
-    })
+/// Reads the state file. A file with other content is an error, because it would be overwritten.
+pub fn load(path: &Path) -> Result<Known, String> {
+    let file = std::fs::read(path).ok().filter(|file| !file.is_empty());
+    let known = file.map(|file| serde_json::from_slice(&file)).transpose();
+    let wrong = |_| {
+        format!("{} is no state file of a gateway: remove it, or name another one", path.display())
+    };
+    known.map(Option::unwrap_or_default).map_err(wrong)
 }
 
 /// Writes the newest state. Routes may hold secrets, so only the owner can read the file.
@@ -284,7 +289,7 @@ async fn save(path: PathBuf, mut known: watch::Receiver<Known>) {
         let write = move || {
             file.parent().map(std::fs::create_dir_all).transpose()?;
             let (mut part, mut options) = (file.clone().into_os_string(), std::fs::File::options());
-            part.push(".part");
+            part.push(format!(".{}", std::process::id()));
             let mut written =
                 options.write(true).create(true).truncate(true).mode(0o600).open(&part)?;
             written.write_all(&text?)?;

@@ -145,15 +145,19 @@ impl Exchange<'_> {
             let was_idle = idle.is_some();
             let mut connection = match idle.take() {
                 Some(connection) => connection,
-                None => match self.state.connector.connect(instance, protocol, patience).await {
+                None => match Box::pin(self.state.connector.connect(instance, protocol, patience))
+                    .await
+                {
                     Ok(connection) => connection,
                     Err(why) => return Err(Miss::NotSent(body, why)),
                 },
             };
             let (kept, progress) = (body.again().filter(|_| is_repeatable), body.progress());
-            let request = self.outgoing(instance, protocol, body).map_err(Miss::OfClient)?;
-            let result =
-                while_progressing(patience, progress.as_deref(), connection.send(request)).await;
+            let result = {
+                let request = self.outgoing(instance, protocol, body).map_err(Miss::OfClient)?;
+                let sent = std::pin::pin!(connection.send(request));
+                while_progressing(patience, progress.as_deref(), sent).await
+            };
             let is_of_client = progress.is_some_and(|it| it.waits_for_client());
             let mut error = match result {
                 Some(Ok(response)) => return Ok((response, connection)),
@@ -211,6 +215,11 @@ impl Exchange<'_> {
         }
         let (mut uri, whole) = (http::uri::Parts::default(), request.uri.path_and_query());
         let stripped = request.uri.path().len() - route.forwarded_path(request.uri.path()).len();
+        if let Ok(prefix) = HeaderValue::from_str(&request.uri.path()[..stripped])
+            && stripped > 0
+        {
+            fields.insert("x-forwarded-prefix", prefix);
+        }
         uri.path_and_query =
             Some(match whole.map(|it| (it, it.as_str().get(stripped..).unwrap_or_default())) {
                 Some((whole, rest)) if stripped == 0 && rest.starts_with('/') => whole.clone(),
@@ -233,9 +242,9 @@ impl Exchange<'_> {
 async fn while_progressing<T>(
     patience: Duration,
     progress: Option<&Progress>,
-    work: impl Future<Output = T>,
+    mut work: impl Future<Output = T> + Unpin,
 ) -> Option<T> {
-    let (mut work, mut left) = (std::pin::pin!(work), patience);
+    let mut left = patience;
     loop {
         if let Ok(result) = tokio::time::timeout(left, &mut work).await {
             return Some(result);

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Weak;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -17,12 +18,14 @@ pub struct IdleLimit {
     step: Duration,
     timer: Pin<Box<Sleep>>,
     silent_steps: u32,
+    /// The requests that wait for an answer. They have a time limit of their own.
+    waiting: Weak<()>,
 }
 
 impl IdleLimit {
-    pub fn new(stream: TcpStream, limit: Duration) -> IdleLimit {
+    pub fn new(stream: TcpStream, limit: Duration, waiting: Weak<()>) -> IdleLimit {
         let step = limit / STEPS;
-        IdleLimit { stream, step, timer: Box::pin(sleep(step)), silent_steps: 0 }
+        IdleLimit { stream, step, timer: Box::pin(sleep(step)), silent_steps: 0, waiting }
     }
 
     fn watch<T>(
@@ -35,7 +38,10 @@ impl IdleLimit {
             return result;
         }
         while self.timer.as_mut().poll(cx).is_ready() {
-            if self.silent_steps >= STEPS {
+            // The connection itself holds one reference.
+            if self.waiting.strong_count() > 1 {
+                self.silent_steps = 0;
+            } else if self.silent_steps >= STEPS {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
             self.silent_steps += 1;

@@ -25,7 +25,7 @@ impl Keys {
             .ok()
             .and_then(|it| it["keys"].as_array().cloned());
         let keys = keys.filter(|keys| !keys.is_empty());
-        Ok(Keys(keys.ok_or(r#"this is no JSON Web Key Set, which begins with {"keys": [{"#)?))
+        Ok(Keys(keys.ok_or(r#"it must be a JSON object whose list "keys" has at least one key"#)?))
     }
 
     /// The subject of a token that is valid for a route at this time, in seconds since 1970.
@@ -48,7 +48,7 @@ impl Keys {
         let audiences =
             claims["aud"].as_array().map_or(std::slice::from_ref(&claims["aud"]), Vec::as_slice);
         if !keys.any(|key| check(key, algorithm, message.as_bytes(), &signature).is_some()) {
-            Err("is not signed by a known key")
+            Err("is not signed by a known key with a supported algorithm")
         } else if claims["exp"].as_f64().ok_or("has no claim exp")? + LEEWAY < now {
             Err("has expired")
         } else if claims["nbf"].as_f64().is_some_and(|from| now + LEEWAY < from) {

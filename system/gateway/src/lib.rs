@@ -27,6 +27,7 @@ mod auth;
 mod basics;
 mod body;
 mod caching;
+mod connection;
 mod failure;
 mod fill;
 mod follow;
@@ -40,11 +41,13 @@ mod options;
 mod pool;
 mod proxy;
 mod registration;
+mod report;
 mod state;
 mod upload;
 
 pub use follow::{instances_of, purges_of};
 pub use options::{Listener, Options};
+pub use quorate_trace::TraceOptions;
 pub use registration::Registration;
 
 use listen::{Port, Threads};
@@ -59,6 +62,7 @@ use tokio::task::JoinSet;
 pub struct Gateway {
     ports: Vec<Port>,
     admin: Option<SocketAddr>,
+    tracer: Option<Arc<quorate_trace::Tracer>>,
     _tasks: JoinSet<()>,
     _threads: Arc<Threads>,
 }
@@ -74,21 +78,28 @@ impl Gateway {
             sockets.push(listen::Socket::open(listener)?);
         }
         let admin = options.admin.map(listen::bind).transpose()?;
+        let known = options.state_file.as_deref().map(follow::load).transpose()?;
         let threads = Threads::start(options.threads).map_err(|error| error.to_string())?;
         let (state, threads) = (Arc::new(State::new(options, client)?), Arc::new(threads));
         let mut tasks = JoinSet::new();
         let (ready, is_ready) = tokio::sync::oneshot::channel();
-        tasks.spawn(follow::run(state.clone(), ready));
+        tasks.spawn(follow::run(state.clone(), known.unwrap_or_default(), ready));
         let _ = is_ready.await;
         let serve = |(index, socket): (usize, listen::Socket)| {
             socket.serve(state.clone(), state.fixed[index].clone(), &threads, &mut tasks)
         };
-        let ports = sockets.into_iter().enumerate().map(serve).collect();
+        let ports: Vec<Port> = sockets.into_iter().enumerate().map(serve).collect();
+        let Options { routes, report_as, .. } = &state.options;
+        if let (Some(app), Some(name), Some(port)) = (routes, report_as, ports.first()) {
+            let key = format!("/quorate/gateways/{app}/{name} {}", port.address);
+            tasks.spawn(report::run(state.clone(), key));
+        }
+        let tracer = state.tracer.clone();
         let admin = admin.map(|(socket, address)| {
             tasks.spawn(admin::serve(socket, state));
             address
         });
-        Ok(Gateway { ports, admin, _tasks: tasks, _threads: threads })
+        Ok(Gateway { ports, admin, tracer, _tasks: tasks, _threads: threads })
     }
 
     /// The address of a listener, by its place in the options.
@@ -99,6 +110,13 @@ impl Gateway {
     /// The address of the port for metrics and status.
     pub fn admin_address(&self) -> Option<SocketAddr> {
         self.admin
+    }
+
+    /// Sends the remaining spans, for a limited time, and ends.
+    pub async fn stop(self) {
+        if let Some(tracer) = &self.tracer {
+            tracer.stop().await;
+        }
     }
 
     /// Closes these listeners, and waits until their requests have ended or `grace` has passed.

@@ -1,21 +1,18 @@
 //! Opens ports, accepts connections, and serves each on one of the threads.
 
+use crate::connection::serve;
 use crate::idle::IdleLimit;
 use crate::live::Live;
 use crate::options::Listener;
-use crate::pool::{self, CONNECTION_WINDOW, HEAD_BYTES, STREAM_WINDOW};
-use crate::proxy::{self, Peer};
+use crate::pool;
+use crate::proxy::Peer;
 use crate::state::State;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto;
 use quorate_routes::headers::Hop;
 use quorate_tls::{ServerFiles, ServerTls, Versions};
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot, watch};
@@ -23,10 +20,6 @@ use tokio::task::JoinSet;
 
 /// The time for the handshake of TLS.
 const HANDSHAKE: Duration = Duration::from_secs(10);
-/// The time for the next head on a connection of HTTP/1.
-const HEAD: Duration = Duration::from_secs(75);
-/// The most running requests of a connection of HTTP/2.
-const STREAMS: u32 = 100;
 
 /// The threads that serve requests. They end when this is dropped.
 pub struct Threads(Vec<(Handle, oneshot::Sender<()>)>);
@@ -138,7 +131,18 @@ impl Socket {
                     || state.options.trusted_proxies.iter().any(|it| it.contains(address));
                 let (state, route, closing) = (state.clone(), route.clone(), closing.clone());
                 let hop = Hop::new(address, !tls.is_empty(), is_trusted);
-                let peer = Peer { state, route, address, is_trusted, hop, closing, _place: place };
+                let peer = Peer {
+                    state,
+                    route,
+                    address,
+                    is_trusted,
+                    hop,
+                    closing,
+                    waiting: Arc::default(),
+                    running: Arc::default(),
+                    requests: 0.into(),
+                    _place: place,
+                };
                 thread.spawn(connection(stream, tls.clone(), Arc::new(peer)));
             }
         };
@@ -155,7 +159,8 @@ impl Socket {
 
 async fn connection(stream: std::net::TcpStream, tls: Arc<[ServerTls]>, peer: Arc<Peer>) {
     let Ok(stream) = TcpStream::from_std(stream) else { return };
-    let stream = IdleLimit::new(stream, peer.state.options.idle_timeout);
+    let stream =
+        IdleLimit::new(stream, peer.state.options.idle_timeout, Arc::downgrade(&peer.waiting));
     if tls.is_empty() {
         return serve(stream, peer).await;
     }
@@ -170,34 +175,4 @@ async fn connection(stream: std::net::TcpStream, tls: Arc<[ServerTls]>, peer: Ar
         }
     });
     secure.await;
-}
-
-async fn serve(stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static, peer: Arc<Peer>) {
-    let mut closing = peer.closing.clone();
-    let mut builder = auto::Builder::new(TokioExecutor::new());
-    builder
-        .http1()
-        .timer(TokioTimer::new())
-        .header_read_timeout(HEAD)
-        .preserve_header_case(true)
-        .max_buf_size(HEAD_BYTES);
-    builder
-        .http2()
-        .max_concurrent_streams(STREAMS)
-        .initial_stream_window_size(STREAM_WINDOW)
-        .initial_connection_window_size(CONNECTION_WINDOW)
-        .max_header_list_size(HEAD_BYTES as u32);
-    let service = hyper::service::service_fn(move |request| {
-        // In a box, so that an idle connection needs no memory for it.
-        let response = Box::pin(proxy::handle(peer.clone(), request));
-        async move { Ok::<_, Infallible>(response.await) }
-    });
-    let mut connection =
-        std::pin::pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
-    tokio::select! {
-        biased;
-        _ = &mut connection => return,
-        _ = closing.changed() => connection.as_mut().graceful_shutdown(),
-    }
-    let _ = connection.await;
 }

@@ -3,6 +3,7 @@
 use crate::basics::{lock, now};
 use http::request::Parts;
 use quorate_routes::{Instant, headers};
+use quorate_trace::{Span, Value};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::IpAddr;
@@ -35,6 +36,14 @@ pub struct Counts {
     pub warned: Option<Instant>,
 }
 
+impl Counts {
+    /// The share of the cache's requests that needed no instance, once there was one.
+    pub fn hit_rate(&self) -> Option<f64> {
+        let asked: u64 = self.cache.values().sum();
+        (asked > 0).then(|| *self.cache.get("hit").unwrap_or(&0) as f64 / asked as f64)
+    }
+}
+
 pub type Counters = Mutex<Counts>;
 
 pub struct AccessLog {
@@ -42,20 +51,27 @@ pub struct AccessLog {
     pub lost: Arc<AtomicU64>,
 }
 
+fn open(path: &Path) -> std::io::Result<Box<dyn Write + Send>> {
+    Ok(match path == Path::new("-") {
+        true => Box::new(std::io::stdout()),
+        false => Box::new(std::fs::File::options().create(true).append(true).open(path)?),
+    })
+}
+
 impl AccessLog {
     pub fn open(path: &Path) -> Result<AccessLog, String> {
-        let file: Box<dyn Write + Send> = match path == Path::new("-") {
-            true => Box::new(std::io::stdout()),
-            false => {
-                let file = std::fs::File::options().create(true).append(true).open(path);
-                Box::new(file.map_err(|error| format!("--access-log {}: {error}", path.display()))?)
-            }
-        };
+        let (path, mut opened) = (path.to_owned(), now());
+        let mut file =
+            open(&path).map_err(|error| format!("--access-log {}: {error}", path.display()))?;
         let (lines, waiting) = mpsc::sync_channel::<String>(WAITING_LINES);
         let lost = Arc::new(AtomicU64::new(0));
-        let (mut file, unwritten) = (file, lost.clone());
+        let unwritten = lost.clone();
         std::thread::spawn(move || {
             while let Ok(first) = waiting.recv() {
+                // Somebody may have moved the file away.
+                if now().since(opened) > Duration::from_secs(1) {
+                    (file, opened) = (open(&path).unwrap_or(file), now());
+                }
                 let lines: Vec<_> =
                     [first].into_iter().chain(waiting.try_iter().take(1_000)).collect();
                 if file.write_all(lines.concat().as_bytes()).and_then(|()| file.flush()).is_err() {
@@ -72,6 +88,7 @@ pub struct Record {
     /// The log, with the fields of the request. The query is left out, because it may hold secrets.
     log: Option<(Arc<AccessLog>, serde_json::Value)>,
     pub counters: Option<Arc<Counters>>,
+    pub span: Option<Box<Span>>,
     begun: Instant,
     answered: Option<(u16, Instant)>,
     pub attempts: u64,
@@ -84,17 +101,16 @@ pub struct Record {
 impl Record {
     pub fn begin(log: Option<&Arc<AccessLog>>, request: &Parts, client: IpAddr) -> Record {
         let fields = || {
-            let trace =
-                request.headers.get("traceparent").and_then(|it| it.to_str().ok()?.get(3..35));
             serde_json::json!({
                 "time": quorate_env::time_of_day().as_millis() as f64 / 1e3, "client": client,
                 "method": request.method.as_str(), "host": headers::authority(request),
-                "path": request.uri.path(), "trace": trace,
+                "path": request.uri.path(),
             })
         };
         Record {
             log: log.map(|log| (log.clone(), fields())),
             counters: None,
+            span: None,
             begun: now(),
             answered: None,
             attempts: 0,
@@ -105,8 +121,9 @@ impl Record {
         }
     }
 
-    /// Adds a field to the line in the access log.
-    pub fn note(&mut self, name: &str, value: &str) {
+    /// Adds a field to the line in the access log, and to the span.
+    pub fn note(&mut self, name: &'static str, value: &str) {
+        self.span.iter_mut().for_each(|span| span.attribute(name, Value::Text(value.to_owned())));
         if let Some((_, fields)) = &mut self.log {
             fields[name] = value.into();
         }
@@ -121,6 +138,12 @@ impl Drop for Record {
     fn drop(&mut self) {
         let (status, at) = self.answered.unwrap_or_else(|| (499, now()));
         let latency = at.since(self.begun);
+        if let Some(span) = &mut self.span {
+            span.answers_with(status);
+            self.error
+                .iter()
+                .for_each(|it| span.attribute("error.type", Value::Text((*it).into())));
+        }
         if let Some(counters) = &self.counters {
             let counts = &mut *lock(counters);
             *counts.requests.entry(status).or_default() += 1;

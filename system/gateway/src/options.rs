@@ -54,6 +54,10 @@ pub struct Options {
     pub jwt_keys: Option<PathBuf>,
     /// The file for one line of JSON about each request; `-` for the standard output.
     pub access_log: Option<PathBuf>,
+    /// Where the spans of requests are sent, and how many.
+    pub traces: Option<quorate_trace::TraceOptions>,
+    /// The name under which the dashboard shows this gateway, before its address; none for no reports.
+    pub report_as: Option<String>,
     /// The file that keeps routes and instances for a start without the cluster.
     pub state_file: Option<PathBuf>,
     /// A connection ends when no byte has passed for this time.
@@ -77,6 +81,8 @@ impl Default for Options {
             identity: None,
             jwt_keys: None,
             access_log: None,
+            traces: None,
+            report_as: None,
             state_file: None,
             idle_timeout: Duration::from_secs(300),
             max_connections: 50_000,

@@ -3,6 +3,7 @@
 use crate::basics::now;
 use crate::options::Options;
 use crate::upload::Upload;
+use futures_util::future::Either;
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::client::conn::{TrySendError, http1, http2};
@@ -12,10 +13,13 @@ use quorate_routes::{Instance, Instant};
 use quorate_tls::{ClientFiles, ClientTls, Versions};
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll};
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 /// The most bytes of a head, and of the buffer of a connection.
@@ -51,6 +55,8 @@ pub struct Connection {
     sender: Sender,
     instance: Arc<Instance>,
     protocol: Protocol,
+    /// It has carried a large body over HTTP/1, which the instance may have answered without reading it.
+    is_spent: bool,
 }
 
 thread_local! {
@@ -85,7 +91,7 @@ impl Connection {
 
     /// Keeps the connection for the next request.
     pub fn release(self) {
-        if self.is_closed() {
+        if self.is_closed() || self.is_spent {
             return;
         }
         IDLE_CONNECTIONS.with_borrow_mut(|all| match all.get_mut(&self.instance.address) {
@@ -97,13 +103,14 @@ impl Connection {
         });
     }
 
-    pub async fn send(
+    pub fn send(
         &mut self,
         request: Request<Upload>,
-    ) -> Result<Response<Incoming>, TrySendError<Request<Upload>>> {
+    ) -> impl Future<Output = Result<Response<Incoming>, TrySendError<Request<Upload>>>> {
+        self.is_spent = !self.protocol.is_http2 && matches!(request.body(), Upload::Streamed(..));
         match &mut self.sender {
-            Sender::One(sender) => sender.try_send_request(request).await,
-            Sender::Two(sender) => sender.try_send_request(request).await,
+            Sender::One(sender) => Either::Left(sender.try_send_request(request)),
+            Sender::Two(sender) => Either::Right(sender.try_send_request(request)),
         }
     }
 }
@@ -193,9 +200,14 @@ impl Connector {
             sender.map_err(|error| error.to_string())
         };
         let patience = patience.min(CONNECT);
-        let sender = tokio::time::timeout(patience, Box::pin(connect)).await;
+        let sender = tokio::time::timeout(patience, connect).await;
         let sender = sender.map_err(|_| format!("no connection within {patience:?}"))??;
-        Ok(Connection { sender, instance: instance.clone(), protocol: protocol.clone() })
+        Ok(Connection {
+            sender,
+            instance: instance.clone(),
+            protocol: protocol.clone(),
+            is_spent: false,
+        })
     }
 }
 
@@ -215,7 +227,45 @@ async fn handshake(
     }
     let mut builder = http1::Builder::new();
     let builder = builder.preserve_header_case(true).max_buf_size(HEAD_BYTES);
-    let (sender, connection) = builder.handshake(TokioIo::new(stream)).await?;
+    let (sender, connection) = builder.handshake(TokioIo::new(KeepsReading(stream))).await?;
     tokio::spawn(connection.with_upgrades());
     Ok(Sender::One(sender))
+}
+
+/// A connection that drops what is written once the instance has closed it. An instance may refuse an upload and close
+/// the connection, and its answer must still be read. The end of the connection then ends the request.
+struct KeepsReading<S>(S);
+
+impl<S: AsyncRead + Unpin> AsyncRead for KeepsReading<S> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_read(cx, buffer)
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for KeepsReading<S> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset};
+        match std::task::ready!(Pin::new(&mut self.0).poll_write(cx, bytes)) {
+            Err(error) if matches!(error.kind(), BrokenPipe | ConnectionReset) => {
+                Poll::Ready(Ok(bytes.len()))
+            }
+            result => Poll::Ready(result),
+        }
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(cx)
+    }
 }

@@ -17,9 +17,11 @@ use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use quorate_routes::headers::{self, Hop};
 use quorate_routes::is_ambiguous;
+use quorate_trace::Value;
+use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tokio::sync::{OwnedSemaphorePermit, watch};
 
 /// A request that has passed this many proxies is in a loop.
@@ -34,29 +36,42 @@ pub struct Peer {
     pub is_trusted: bool,
     pub hop: Hop,
     pub closing: watch::Receiver<()>,
+    /// Each request that waits for its answer holds a reference.
+    pub waiting: Arc<()>,
+    /// Each request holds a reference until its answer has ended.
+    pub running: Arc<()>,
+    /// The number of requests that have begun.
+    pub requests: AtomicU64,
     pub _place: OwnedSemaphorePermit,
 }
 
-pub async fn handle(peer: Arc<Peer>, request: Request<Incoming>) -> Response<Download> {
-    let ((request, body), proxies) = (request.into_parts(), &peer.state.options.trusted_proxies);
+pub async fn handle(
+    peer: Arc<Peer>,
+    request: Request<Incoming>,
+) -> Result<Response<Download>, Infallible> {
+    peer.requests.fetch_add(1, Relaxed);
+    let ((mut request, body), proxies) =
+        (request.into_parts(), &peer.state.options.trusted_proxies);
     let is_trusted =
         |it| peer.is_trusted && it == peer.address || proxies.iter().any(|net| net.contains(it));
     let client = headers::client(&request.headers, peer.address, is_trusted);
-    let mut record = Record::begin(peer.state.log.as_ref(), &request, client);
+    let mut record = Box::new(Record::begin(peer.state.log.as_ref(), &request, client));
+    let running = peer.running.clone();
     let kind =
         request.headers.get(header::CONTENT_TYPE).map(HeaderValue::as_bytes).unwrap_or_default();
     let is_grpc = request.version == Version::HTTP_2
         && (kind == b"application/grpc" || kind.starts_with(b"application/grpc+"));
+    // A gRPC call may wait for ever, also for a client that has vanished.
+    let _waiting = (!is_grpc).then(|| peer.waiting.clone());
     let is_head = request.method == Method::HEAD;
     let mut response = match route_of(&peer, &request) {
         Ok(live) => {
-            record.counters = Some(live.counters.clone());
-            record.note("route", &live.route.name);
+            observe(&peer.state, &live, &mut request, &mut record);
             let mut upgrades = headers::items(&request.headers, &header::UPGRADE);
             let is_websocket = request.method == Method::GET
                 && upgrades.any(|it| it.eq_ignore_ascii_case("websocket"));
             drop(upgrades);
-            let (state, record) = (&*peer.state, &mut record);
+            let (state, record) = (&*peer.state, &mut *record);
             let mut exchange =
                 Exchange { state, live: &live, request, client, is_grpc, is_websocket, record };
             let answer = answer(&peer, &mut exchange, body).await;
@@ -78,8 +93,27 @@ pub async fn handle(peer: Arc<Peer>, request: Request<Incoming>) -> Response<Dow
         *response.body_mut() = Bytes::new().into();
     }
     record.answered(response.status().as_u16());
-    response.body_mut().record = Some(record);
-    response
+    (response.body_mut().record, response.body_mut().running) = (Some(record), Some(running));
+    Ok(response)
+}
+
+/// Lets the record count for a route. The span of a traced request becomes the parent of the instance's span.
+fn observe(state: &State, live: &Live, request: &mut Parts, record: &mut Record) {
+    let name = || format!("{} {}", request.method, live.route.name);
+    if let Some(mut span) = state.tracer.as_ref().and_then(|it| it.request(name, &request.headers))
+    {
+        span.attribute("http.request.method", Value::Text(request.method.to_string()));
+        span.attribute("url.path", Value::Text(request.uri.path().to_owned()));
+        request.headers.insert("traceparent", span.traceparent());
+        record.span = Some(span.into());
+    }
+    record.counters = Some(live.counters.clone());
+    record.note("route", &live.route.name);
+    if let Some(trace) =
+        request.headers.get("traceparent").and_then(|it| it.to_str().ok()?.get(3..35))
+    {
+        record.note("trace", trace);
+    }
 }
 
 fn route_of(peer: &Peer, request: &Parts) -> Result<Arc<Live>, Failure> {

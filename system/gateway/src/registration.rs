@@ -6,14 +6,15 @@
 use http::{Request, header};
 use hyper_util::rt::TokioIo;
 use quorate_client::native::{
-    DiscoveryRegisterRequest, DiscoveryUpdateCheckRequest, HealthCheckDefinition, HealthStatus,
+    DiscoveryRegisterRequest, DiscoveryResolveRequest, DiscoveryUpdateCheckRequest,
+    HealthCheckDefinition, HealthStatus, ServiceInstance,
 };
 use quorate_client::{Client, Error, Session};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 /// The time after which the instance of a silent sidecar is critical.
 const TTL: Duration = Duration::from_secs(3);
@@ -69,38 +70,48 @@ impl Registration {
     }
 
     /// Checks the program and reports its health, until this future is dropped. It registers the instance again
-    /// whenever the cluster has lost it.
-    ///
-    /// # Errors
-    /// The cluster refuses the instance itself.
-    pub async fn keep(&mut self) -> Result<std::convert::Infallible, Error> {
+    /// whenever the cluster has lost it, or has lost the member that runs its check. No error ends it.
+    pub async fn keep(&mut self) -> std::convert::Infallible {
+        let query = DiscoveryResolveRequest {
+            service: self.service.clone(),
+            all: true,
+            ..Default::default()
+        };
+        let (mut watch, mut lost_nodes) = (self.client.service_watch(query), Vec::new());
         let (mut last_health, mut last_error) = (None, None);
         loop {
             let health = timeout(PATIENCE, self.check()).await.unwrap_or(Err("no answer".into()));
-            match (&health, last_health.replace(health.is_ok())) {
-                (Ok(()), None | Some(false)) => tracing::info!("the program is healthy"),
-                (Err(why), Some(true)) => tracing::warn!("the program fails its check: {why}"),
-                _ => {}
-            }
-            match timeout(2 * PATIENCE, self.report(&health)).await {
-                Ok(Ok(())) => last_error = None,
-                Ok(Err(error)) if error.code() == Some(quorate_client::Code::InvalidArgument) => {
-                    return Err(error);
-                }
-                failed => {
-                    self.registered = None;
-                    let error = failed.ok().and_then(Result::err);
-                    if last_error.replace(error.as_ref().map(Error::code))
-                        != Some(error.as_ref().map(Error::code))
-                    {
-                        let why = error.map_or("no answer".to_owned(), |error| error.to_string());
-                        tracing::warn!(
-                            "the cluster does not learn of the program's health for now: {why}"
-                        );
+            if last_health.replace(health.clone()).as_ref() != Some(&health) {
+                match &health {
+                    Ok(()) => tracing::info!("the program is healthy"),
+                    Err(why) => {
+                        tracing::info!("the program gets no requests until its check passes: {why}")
                     }
                 }
             }
-            sleep(PAUSES[usize::from(health.is_err())]).await;
+            // A member that is cut off still takes heartbeats.
+            self.registered.take_if(|(_, node)| lost_nodes.contains(node));
+            let error = match timeout(2 * PATIENCE, self.report(&health)).await {
+                Ok(result) => result.err().map(|error| (error.code(), error.to_string())),
+                Err(_) => Some((None, "no answer".to_owned())),
+            };
+            if let Some((code, why)) = &error {
+                self.registered = None;
+                if last_error != Some(*code) {
+                    tracing::warn!("the cluster does not learn of the program's health: {why}");
+                }
+            }
+            last_error = error.map(|(code, _)| code);
+            let next = Instant::now() + PAUSES[usize::from(health.is_err())];
+            while let Ok(Ok(found)) = timeout_at(next, watch.next()).await {
+                lost_nodes = found
+                    .instances
+                    .into_iter()
+                    .filter(has_lost_its_node)
+                    .map(|it| it.node)
+                    .collect();
+            }
+            sleep_until(next).await;
         }
     }
 
@@ -166,4 +177,11 @@ impl Registration {
             self.client.service_register(request).await?.instance.map(|it| (it.id, it.node));
         Ok(())
     }
+}
+
+fn has_lost_its_node(instance: &ServiceInstance) -> bool {
+    instance
+        .checks
+        .iter()
+        .any(|it| it.id == quorate_discovery::MEMBER_CHECK && it.status() == HealthStatus::Critical)
 }

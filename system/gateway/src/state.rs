@@ -8,6 +8,7 @@ use crate::pool::Connector;
 use arc_swap::ArcSwap;
 use quorate_client::Client;
 use quorate_routes::{Route, Table};
+use quorate_trace::Tracer;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
@@ -21,12 +22,15 @@ pub struct State {
     pub connector: Connector,
     pub callers: Callers,
     pub log: Option<Arc<AccessLog>>,
+    pub tracer: Option<Arc<Tracer>>,
     /// Whether the routes are known, from the cluster or from the state file.
     pub is_ready: AtomicBool,
     /// The number of stored routes that cannot be read.
     pub invalid_routes: AtomicU64,
     /// The number of requests without a route.
     pub unrouted: AtomicU64,
+    /// How often the cluster has failed or refused a watch.
+    pub watch_errors: AtomicU64,
 }
 
 impl State {
@@ -39,9 +43,11 @@ impl State {
             connector: Connector::new(&options)?,
             callers: Callers::new(client.clone(), options.jwt_keys.clone())?,
             log: options.access_log.as_deref().map(AccessLog::open).transpose()?.map(Arc::new),
+            tracer: options.traces.as_ref().map(Tracer::start).transpose()?,
             is_ready: AtomicBool::new(options.routes.is_none()),
             invalid_routes: AtomicU64::new(0),
             unrouted: AtomicU64::new(0),
+            watch_errors: AtomicU64::new(0),
             options,
             client,
         })

@@ -54,7 +54,7 @@ impl Upload {
         match body.size_hint().exact() {
             _ if body.is_end_stream() => Ok(Upload::Kept(Bytes::new())),
             Some(..=KEPT_BYTES) => {
-                let read = tokio::time::timeout(PATIENCE, body.collect()).await;
+                let read = Box::pin(tokio::time::timeout(PATIENCE, body.collect())).await;
                 Ok(Upload::Kept(read.map_err(|_| stalled())?.map_err(|_| broken())?.to_bytes()))
             }
             _ => Ok(Upload::Streamed(body, Arc::default())),

@@ -302,3 +302,24 @@ async fn a_share_of_the_calls_without_a_parent_is_recorded_and_the_end_loses_non
     }
     assert_ne!(refused.trace, call.trace, "calls that nobody joined are traces of their own");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_span_of_a_gateway_stands_between_its_caller_and_its_instance() {
+    let (address, mut spans) = collector().await;
+    let collector = format!("--distributed-tracing-address={address}");
+    let cluster = Cluster::single(&["--enable-distributed-tracing", &collector]).await;
+    let shell = crate::services::shell::Shell::of(&cluster);
+    shell.run(&format!("route add keys --to {}", &cluster.endpoint(0)["http://".len()..])).ok();
+    let (_gateway, gateway) =
+        crate::services::gateway::gateway(&shell, "log", &format!("--trace-to {address}"));
+    let (gateway, parent) = (format!("http://{gateway}"), format!("00-{TRACE}-{PARENT}-01"));
+    let ask = async || {
+        send(&gateway, "POST", "/v3/kv/range", &[("traceparent", &parent)], r#"{"key": "YQ=="}"#)
+            .await
+    };
+    eventually("the route is known", LIMIT, async || ask().await.status == 200).await;
+    let outer = spans.find("span of the gateway", |it| it.name == "POST keys").await;
+    assert_eq!([hex(&outer.trace), hex(&outer.parent)], [TRACE, PARENT]);
+    assert!(told(&outer.attributes).contains(&"http.response.status_code=200".to_owned()));
+    spans.find("span of the member", |it| it.parent == outer.id).await;
+}

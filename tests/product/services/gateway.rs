@@ -10,7 +10,8 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use super::shell::{Background, Shell};
-use crate::commands::common::until;
+use crate::commands::common::{base_port, command, quorate, until};
+use crate::commands::up::Up;
 use crate::support::Cluster;
 use crate::support::authority::{Authority, Says, server};
 
@@ -63,7 +64,7 @@ fn address_in(shell: &Shell, log: &str, words: &str) -> String {
     until(words, || line(shell.read(log)))
 }
 
-fn gateway(shell: &Shell, log: &str, flags: &str) -> (Background, String) {
+pub fn gateway(shell: &Shell, log: &str, flags: &str) -> (Background, String) {
     let gateway =
         shell.start(log, &format!("gateway --listen 127.0.0.1:0 --state-file state {flags}"));
     (gateway, address_in(shell, log, "listens at http://"))
@@ -131,7 +132,10 @@ async fn wrong_input_is_refused_with_its_cause() {
     let cluster = Cluster::single(&[]).await;
     let (shell, taken) = (Shell::of(&cluster), instance("taken"));
     shell.write("routes.yaml", "a:\n  to: web\nb:\n  to: web\n  timeout: soon\n");
+    shell.write("json.yaml", "a:\n  to: web\n  set-header: {A: 1, B: 2}\n  fallback: {a: 1}\n");
     for (line, code, said) in [
+        ("route apply json.yaml", 3, "line 4: \"fallback\""),
+        ("gateway --listen 127.0.0.1:0 --state-file json.yaml", 1, "json.yaml is no state file"),
         ("route add shop --to web --path api", 128, "path \"api\": write whole segments"),
         ("route add shop", 128, "needs a target"),
         ("route apply routes.yaml", 3, "routes.yaml: route b: timeout \"soon\""),
@@ -246,6 +250,7 @@ async fn a_login_token_opens_the_routes_that_its_user_may_read() {
             .ok();
     }
     let (open, address) = gateway(&shell, "open", "");
+    let mut service = sidecar(&shell, "web", &format!("--service web --port {}", instance("web")));
     until("the routes are known", || get(&address, "/admin", "").starts_with("401").then_some(()));
     assert!(get(&address, "/shop", "Authorization: Bearer any").contains("authentication off"));
     drop(open);
@@ -260,6 +265,8 @@ async fn a_login_token_opens_the_routes_that_its_user_may_read() {
     ] {
         shell.run(line).ok();
     }
+    shell.until_has("web", "user name is empty");
+    assert!(service.is_running(), "a refused login ends no program");
     let login = r#"{"name": "ada", "password": "secret"}"#;
     let login = crate::support::http::post(cluster.endpoint(0), "/v3/auth/authenticate", login)
         .await
@@ -272,4 +279,23 @@ async fn a_login_token_opens_the_routes_that_its_user_may_read() {
         let answer = get(&address, path, &format!("Authorization: Bearer {token}"));
         assert!(answer.starts_with(begin), "{path} {token}: {answer}");
     }
+}
+
+#[test]
+fn a_sidecar_leaves_a_member_that_is_cut_off() {
+    let (directory, base) = (tempfile::tempdir().unwrap(), base_port());
+    let _up = Up::again(directory.path(), &format!("--base-port {base}"));
+    let line =
+        format!("sidecar --service web --port {} --state-file state -- sleep 600", instance("web"));
+    let _sidecar = Background(command(directory.path(), &line).spawn().unwrap());
+    let node = || {
+        let found = quorate(directory.path(), "service resolve web -w json")
+            .out
+            .parse::<serde_json::Value>()
+            .ok()?;
+        Some(found["instances"][0]["node"].as_str()?.to_owned())
+    };
+    let first = until("the instance is healthy", node);
+    quorate(directory.path(), &format!("node cut {first}")).ok();
+    until("another member has it", || node().filter(|node| *node != first));
 }

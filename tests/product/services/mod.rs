@@ -5,7 +5,7 @@ pub mod config;
 pub mod consul;
 pub mod discovery;
 pub mod dns;
-mod gateway;
+pub mod gateway;
 pub mod ids;
 pub mod mock;
 mod restore;

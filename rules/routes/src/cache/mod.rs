@@ -51,7 +51,16 @@ pub enum Lookup {
 pub struct ResponseCache {
     urls: Cache<String, Vec<Arc<Stored>>>,
     capacity: u64,
-    written: Vec<Option<Instant>>,
+    written: Vec<Writes>,
+}
+
+/// The writes to a group of URLs.
+#[derive(Clone, Copy, Default, Debug)]
+struct Writes {
+    /// The hash of the URL of the last write, and its time.
+    last: Option<(u64, Instant)>,
+    /// The time of the write before it, to any URL of the group.
+    earlier: Option<Instant>,
 }
 
 impl ResponseCache {
@@ -59,7 +68,7 @@ impl ResponseCache {
     pub fn new(route: &Route, seed: u64) -> Option<ResponseCache> {
         let (capacity, eviction) = (route.cache?, route.eviction.unwrap_or(Eviction::S3Fifo));
         let urls = Cache::new(eviction, capacity, None, Dice::new(seed));
-        Some(ResponseCache { urls, capacity, written: vec![None; GROUPS] })
+        Some(ResponseCache { urls, capacity, written: vec![Writes::default(); GROUPS] })
     }
 
     /// The most bytes that it keeps.
@@ -91,7 +100,9 @@ impl ResponseCache {
         request: &HeaderMap,
         new: Option<Arc<Stored>>,
     ) {
-        let written = self.written[hash(key.as_bytes()) as usize % GROUPS];
+        let url = hash(key.as_bytes());
+        let Writes { last, earlier } = self.written[url as usize % GROUPS];
+        let written = last.filter(|(other, _)| *other == url).map(|(_, at)| at).or(earlier);
         let is_late = new.as_ref().is_some_and(|it| Some(it.asked) <= written);
         if is_late && !mutant!(ROUTES_1207_LOAD_FILLS_AFTER_WRITE) {
             return;
@@ -117,7 +128,9 @@ impl ResponseCache {
             named.filter(|url| url.strip_prefix(origin).is_some_and(|it| it.starts_with('/')));
         for key in named.chain([key.clone()]) {
             self.urls.remove(&key);
-            self.written[hash(key.as_bytes()) as usize % GROUPS] = Some(now);
+            let url = hash(key.as_bytes());
+            let writes = &mut self.written[url as usize % GROUPS];
+            writes.earlier = writes.last.replace((url, now)).map(|(_, at)| at);
         }
     }
 }

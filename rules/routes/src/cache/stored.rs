@@ -65,7 +65,8 @@ impl Stored {
             || headers.contains_key(header::SET_COOKIE) && !control.public;
         let is_whole = !matches!(status.as_u16(), ..200 | 206 | 304 | 412 | 416);
         let is_forbidden = control.no_store || control.private || Control::of(request).no_store;
-        if is_forbidden || is_personal || !is_whole {
+        let is_unknown = control.must_understand && status.canonical_reason().is_none();
+        if is_forbidden || is_personal || is_unknown || !is_whole {
             return None;
         }
         let created = date(headers, header::DATE).unwrap_or(time_of_day);

@@ -82,7 +82,8 @@ pub fn read(path: &str, warnings: &mut Vec<String>) -> Result<Vec<Entry>, FlagEr
 /// A name in a file, with its keys and their values. A key with a list stands once for each item.
 pub type Section = (String, Vec<(String, String)>);
 
-/// Reads a file of named sections, such as the routes of a gateway.
+/// Reads a file of named sections, such as the routes of a gateway. Below a key that ends with `header`, a pair
+/// `Name: value` is one text.
 ///
 /// # Errors
 /// What is invalid, with its place.
@@ -100,16 +101,24 @@ pub fn read_sections(path: &str) -> Result<Vec<Section>, FlagError> {
                 Node::List(items) => &items[..],
                 single => std::slice::from_ref(single),
             };
+            let key = spelled_as_flag(&pair.key);
+            let text = |node| {
+                plain(node).map_err(|why| {
+                    pair.about(&format!("{key:?} {why}; a text with {{ or : needs quotes"))
+                })
+            };
             for item in items {
-                let value = match item {
-                    // `- Name: value` without quotes.
-                    Node::Map(inner) if inner.len() == 1 => plain(&inner[0].value).map(|value| {
-                        Some(format!("{}: {}", inner[0].key, value.unwrap_or_default()))
-                    }),
-                    item => plain(item),
-                };
-                let value = value.map_err(|why| pair.about(&format!("{:?} {why}", pair.key)))?;
-                values.extend(value.map(|value| (spelled_as_flag(&pair.key), value)));
+                match item {
+                    Node::Map(inner) if key.ends_with("header") => {
+                        for Pair { key: name, value, .. } in inner {
+                            values.push((
+                                key.clone(),
+                                format!("{name}: {}", text(value)?.unwrap_or_default()),
+                            ));
+                        }
+                    }
+                    item => values.extend(text(item)?.map(|value| (key.clone(), value))),
+                }
             }
         }
         Ok((section.key, values))

@@ -78,6 +78,12 @@ async fn each_failure_names_its_cause_and_its_outcome() {
         ("[]", &b"fallback"[..])
     );
     let metrics = admin(&gateway, "/metrics").await;
+    for rest in
+        include_str!("../../../../deploy/prometheus/gateway-alerts.yml").split("quorate_").skip(1)
+    {
+        let name = rest.split(['{', '[', ' ']).next().unwrap();
+        assert!(metrics.contains(&format!("# TYPE quorate_{name} ")), "an alert asks for {name}");
+    }
     for line in [
         "requests_total{route=\"shop\",status=\"502\"} 10",
         "errors_total{route=\"shop\",cause=\"breaker\"} 12",
@@ -188,6 +194,13 @@ async fn a_silent_connection_ends_and_a_drain_lets_requests_finish() {
         gateway_with(&format!("to {address}"), |it| it.idle_timeout = Duration::from_millis(200))
             .await;
     assert_eq!(head(&mut write(gateway.address(0), "GET / HT").await).await, "");
+    let slow = instance(async |_, _| {
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        response(200, "", text(""))
+    });
+    let brief = |it: &mut quorate_gateway::Options| it.idle_timeout = Duration::from_secs(1);
+    let gateway = gateway_with(&format!("to {}", slow.await), brief).await;
+    assert_eq!(ask(&gateway, "GET /", "").await.status(), 200, "a request has its own limit");
     let gateway = crate::support::gateway(&format!("to {address}")).await;
     let mut client = write(gateway.address(0), "GET / HTTP/1.1\r\nHost: a\r\n\r\n").await;
     let mut instance = soon(listener.accept()).await.unwrap().0;

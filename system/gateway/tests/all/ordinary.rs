@@ -220,3 +220,60 @@ async fn bad_requests_are_refused_with_their_cause() {
         assert_eq!(answer.split(' ').nth(1), Some(status), "{:.60}", request);
     }
 }
+
+/// The gateway takes its buffers away from a connection that is idle for 100 ms.
+#[tokio::test]
+async fn a_connection_loses_no_byte_in_its_pauses() {
+    let address = instance(async |request, _| {
+        let length = request.uri().path()[1..].parse().unwrap();
+        response(200, "", text(vec![b'x'; length]))
+    });
+    let gateway = gateway(&format!("to {}", address.await)).await;
+    let pause = || tokio::time::sleep(Duration::from_millis(350));
+    let mut client = write(gateway.address(0), "P").await;
+    for piece in
+        ["UT /1 HTTP/1.1\r\nHo", "st: a\r\n\r\nGET /9000000 HTTP/1.1\r\nHost: a\r", "\n\r\n"]
+    {
+        pause().await;
+        client.write_all(piece.as_bytes()).await.unwrap();
+    }
+    for length in [1, 9_000_000, 2] {
+        pause().await;
+        assert!(
+            head(&mut client)
+                .await
+                .to_lowercase()
+                .contains(&format!("content-length: {length}\r\n"))
+        );
+        soon(client.read_exact(&mut vec![0; length])).await.unwrap();
+        if length > 2 {
+            pause().await;
+            client
+                .write_all(b"GET /2 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+                .await
+                .unwrap();
+        }
+    }
+    assert!(soon(client.read_u8()).await.is_err(), "the connection ends");
+}
+
+#[tokio::test]
+async fn the_early_answer_to_an_upload_arrives() {
+    let (listener, address) = listen().await;
+    let gateway = gateway(&format!("to {address}")).await;
+    for _ in 0..20 {
+        let client = write(
+            gateway.address(0),
+            "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9000000\r\n\r\n",
+        );
+        let (mut answer, mut upload) = client.await.into_split();
+        tokio::spawn(async move { upload.write_all(&vec![0; 9_000_000]).await });
+        let mut instance = soon(listener.accept()).await.unwrap().0;
+        head(&mut instance).await;
+        instance.write_all(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n").await.unwrap();
+        drop(instance);
+        let mut status = [0; 12];
+        soon(answer.read_exact(&mut status)).await.unwrap();
+        assert_eq!(&status, b"HTTP/1.1 413");
+    }
+}

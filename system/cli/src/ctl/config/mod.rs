@@ -238,7 +238,7 @@ fn options(ChangeFlags { comment, if_version }: ChangeFlags) -> Option<pb::Confi
     Some(pb::ConfigChangeOptions { if_version, comment: comment.unwrap_or_default(), author })
 }
 
-fn host_name() -> String {
+pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 

@@ -10,9 +10,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use quorate_discovery::{Network, Policy};
-use quorate_gateway::{Gateway, Options};
+use quorate_gateway::{Gateway, Options, TraceOptions};
 use rustix::process::{Resource, getrlimit};
 
+use super::config::host_name;
 use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::units::parse_duration;
@@ -37,6 +38,12 @@ struct ServerFlags {
     /// Append a line of JSON for each request to this file; - for the standard output
     #[arg(long, value_name = "FILE")]
     access_log: Option<PathBuf>,
+    /// Send spans to this OpenTelemetry collector, by gRPC without TLS
+    #[arg(long, value_name = "HOST:PORT")]
+    trace_to: Option<String>,
+    /// How many of a million requests without a traceparent are traced
+    #[arg(long, default_value_t = 10_000, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(..=1_000_000))]
+    trace_per_million: u32,
     /// The JSON Web Key Set for routes with `auth jwt`; the file may change
     #[arg(long, value_name = "FILE")]
     jwt_keys: Option<PathBuf>,
@@ -61,7 +68,8 @@ fn idle_timeout(text: &str) -> Result<Duration, String> {
 }
 
 impl ServerFlags {
-    /// Adds the flags to `options`, and starts. `name` tells this server from others on the machine.
+    /// Adds the flags to `options`, and starts. `name` says which state this server needs, and its
+    /// first word names it in traces.
     async fn start(
         &self,
         mut options: Options,
@@ -75,9 +83,15 @@ impl ServerFlags {
             .init();
         options.targets = self.targets.clone();
         options.targets.own |= options.routes.is_none();
-        options.trusted_proxies.clone_from(&self.trusted_proxies);
+        options.trusted_proxies.extend(&self.trusted_proxies);
         options.zone = self.zone.clone().unwrap_or_default();
         options.admin = self.admin;
+        options.traces = self.trace_to.clone().map(|collector| TraceOptions {
+            collector,
+            service_name: name.split(' ').next().unwrap_or_default().to_owned(),
+            instance_id: host_name(),
+            sampling_per_million: self.trace_per_million,
+        });
         options.access_log.clone_from(&self.access_log);
         options.jwt_keys.clone_from(&self.jwt_keys);
         options.idle_timeout = self.idle_timeout;

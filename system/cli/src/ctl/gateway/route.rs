@@ -148,13 +148,15 @@ pub async fn run(
 async fn setting(client: &Client, routes: &[Route]) -> ConfigSetRequest {
     let services = client.service_list(Default::default()).await.map(|it| it.services);
     for (route, target) in routes.iter().flat_map(|it| it.targets.iter().map(move |to| (it, to))) {
-        if let (quorate_routes::Destination::Service { name, .. }, Ok(services)) =
+        if let (quorate_routes::Destination::Service { name, tag }, Ok(services)) =
             (&target.destination, &services)
-            && !services.iter().any(|it| it.name.eq_ignore_ascii_case(name))
+            && !services.iter().any(|it| {
+                it.name.eq_ignore_ascii_case(name) && (tag.is_empty() || it.tags.contains(tag))
+            })
         {
             eprintln!(
-                "No service {name} is registered, so the route {} answers 503 until there is one.",
-                route.name
+                "No service {} is registered, so the route {} cannot use it until there is one.",
+                target.destination, route.name
             );
         }
     }
@@ -189,14 +191,10 @@ async fn stored(client: &Client, app: &str) -> Result<BTreeMap<String, String>, 
     }
 }
 
-async fn known(client: &Client, app: &str, name: &str) -> Result<(), Failure> {
-    match stored(client, app).await?.contains_key(name) {
-        true => Ok(()),
-        false => Err(Failure::new(
-            ERROR,
-            format!("there is no route {name:?}: see `quorate route list`"),
-        )),
-    }
+async fn known(client: &Client, app: &str, name: &str) -> Result<String, Failure> {
+    let unknown =
+        || Failure::new(ERROR, format!("there is no route {name:?}: see `quorate route list`"));
+    stored(client, app).await?.remove(name).ok_or_else(unknown)
 }
 
 /// The routes that can be read. `config set` can store others.
@@ -238,7 +236,10 @@ fn list(stored: &BTreeMap<String, String>, global: &Global) -> Result<(), Failur
 }
 
 async fn purge(client: &Client, app: &str, name: String, global: &Global) -> Result<(), Failure> {
-    known(client, app, &name).await?;
+    let route = Route::from_stored(&name, &known(client, app, &name).await?);
+    if route.is_ok_and(|route| route.settings.iter().all(|(key, _)| key != "cache")) {
+        return Err(Failure::new(ERROR, format!("the route {name} has no cache")));
+    }
     let value = format!("{:?}", std::time::UNIX_EPOCH.elapsed().unwrap_or_default());
     let (app, entry) =
         (quorate_gateway::purges_of(app), ConfigEntry { key: name.clone(), value, secret: false });

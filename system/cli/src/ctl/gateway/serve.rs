@@ -61,7 +61,8 @@ pub async fn run(mut flags: Arguments, global: &Global) -> Result<(), Failure> {
         options.listeners.push(listener);
     }
     let count = options.listeners.len();
-    let name = format!("{} {:?} {:?}", flags.routes, flags.listen, flags.listen_tls);
+    let name = flags.routes.clone();
+    options.report_as = Some(crate::ctl::config::host_name());
     options.routes = Some(flags.routes);
     options.instance_authorities = flags.instance_ca;
     options.identity = flags.instance_cert.zip(flags.instance_key);
@@ -78,5 +79,6 @@ pub async fn run(mut flags: Arguments, global: &Global) -> Result<(), Failure> {
         () = gateway.drain(0..count, flags.server.grace) => {}
         () = interrupted() => {}
     }
+    gateway.stop().await;
     Ok(())
 }

@@ -32,7 +32,7 @@ const SPREAD: Duration = Duration::from_millis(500);
   quorate sidecar --service cart --port 8081 --call stock --set rate=100/s -- ./cart")]
 pub struct Arguments {
     /// The name of the service
-    #[arg(long)]
+    #[arg(long, value_parser = service)]
     service: String,
     /// The port of the program on 127.0.0.1. Without it the program only calls others, and is not registered
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -80,6 +80,11 @@ pub struct Arguments {
     command: Vec<OsString>,
 }
 
+fn service(text: &str) -> Result<String, &'static str> {
+    let is_name = !text.contains(['.', ':', '=']) && Route::new("check", [("to", text)]).is_ok();
+    is_name.then(|| text.to_owned()).ok_or("write up to 63 letters, digits, - and _")
+}
+
 fn path(text: &str) -> Result<String, &'static str> {
     let is_path = text.starts_with('/') && text.parse::<http::Uri>().is_ok();
     is_path.then(|| text.to_owned()).ok_or("write a path such as /health")
@@ -106,6 +111,8 @@ impl Arguments {
     fn options(&self) -> Result<Options, Failure> {
         let mut options = Options::default();
         options.identity = self.tls_cert.clone().zip(self.tls_key.clone());
+        // Whoever runs on this machine can reach the program itself.
+        options.trusted_proxies.extend("127.0.0.0/8".parse::<quorate_discovery::Network>().ok());
         options.instance_authorities.clone_from(&self.tls_ca);
         // With a certificate, no call goes to an instance that has none.
         let tls = self.tls_cert.iter().map(|_| ("tls".to_owned(), "true".to_owned()));
@@ -173,7 +180,9 @@ pub async fn run(flags: Arguments, global: &Global) -> Result<(), Failure> {
     }
     // A service must not get Ctrl-C from the terminal before its requests have ended.
     let mut program = Program::start(command, flags.port.is_some())?;
-    match supervise(&flags, &gateway, (&mut program, &mut signals), registration).await? {
+    let status = supervise(&flags, &gateway, (&mut program, &mut signals), registration).await;
+    gateway.stop().await;
+    match status? {
         status if status.success() => Ok(()),
         status => Err(Failure::silent(failed(status).code)),
     }
@@ -203,12 +212,11 @@ async fn supervise(
             None => std::future::pending().await,
         }
     };
-    let mut refusal = None;
     tokio::select! {
         biased;
         _ = program.child.wait() => {}
         _ = end_signal(signals, pass_on) => {}
-        Err(error) = keep => refusal = Some(error),
+        never = keep => match never {},
     }
     if let Some(registration) = &mut registration {
         let drain = async {
@@ -224,6 +232,5 @@ async fn supervise(
             _ = end_signal(signals, pass_on) => {}
         }
     }
-    let status = program.stop(grace).await?;
-    refusal.map_or(Ok(status), |error| Err(error.into()))
+    Ok(program.stop(grace).await?)
 }
