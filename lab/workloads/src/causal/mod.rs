@@ -14,7 +14,7 @@ use crate::client::{OPEN_LIMIT, connect, create_keyspace, data_at};
 use crate::eventual::judge::{Contents, Writes};
 use crate::eventual::{Space, agreed, change_weights};
 use crate::redis_client::Reply;
-use crate::verdict::Judged;
+use crate::verdict::{Finding, Judged};
 use worker::Worker;
 
 /// The causal keyspaces. The first has a replica on each member, and the second has three replicas.
@@ -23,6 +23,9 @@ const CAUSAL: [&str; 2] = ["feed", "likes"];
 const STRONG: &str = "orders";
 /// The time limit for one call. A session tries another member afterwards.
 const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The time after the faults in which a leaving replica must have handed its writes over.
+const HAND_OVER: Duration = Duration::from_secs(10);
 
 pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     let members = &test.members.clone();
@@ -51,9 +54,18 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     test.cluster.say("the replicas exchange what they missed");
     let history = journal.history()?;
     let writes = Writes::of(&history, &CAUSAL, injected.clock_error)?;
-    let (found, agreed) = agreed(&spaces, async |space| contents(space, &writes).await).await;
+    // A replica that leaves answers no reads while it hands its writes over. So the others may agree without those.
+    let begun = quorate_env::Instant::now();
+    let (agreed, kept) = loop {
+        let (found, agreed) = agreed(&spaces, async |space| contents(space, &writes).await).await;
+        let kept = writes.kept(&found);
+        if !matches!(kept.finding, Finding::Broken(_)) || begun.elapsed() > HAND_OVER {
+            break (agreed, kept);
+        }
+        tokio::time::sleep(HAND_OVER / 20).await;
+    };
     let claimed = test.check("claimed", quorate_check::claimed::NAME, &history);
-    Ok([injected.judged, vec![agreed, writes.kept(&found), claimed]].concat())
+    Ok([injected.judged, vec![agreed, kept, claimed]].concat())
 }
 
 /// What each member has of a keyspace.
