@@ -1,6 +1,6 @@
-//! A test of causal keyspaces: sessions hop between the members during the faults, and use two causal keyspaces and a strong
-//! one. Each answer must keep the level that it claims. Afterwards the replicas must agree on contents that have every
-//! acknowledged write.
+//! A test of causal keyspaces: sessions hop between the members during the faults, and use two causal keyspaces and a
+//! strong one. Each answer must keep the level that it claims. Afterwards the replicas must agree on contents that have
+//! every acknowledged write.
 
 mod worker;
 
