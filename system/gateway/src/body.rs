@@ -60,7 +60,7 @@ impl Download {
     }
 }
 
-/// An empty body is never read.
+/// hyper never reads an empty body, so the drop must release its connection.
 impl Drop for Download {
     fn drop(&mut self) {
         if self.is_end_stream() {

@@ -35,7 +35,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for T {}
 struct Flags {
     /// hyper has bytes that the client has not taken yet.
     is_blocked: AtomicBool,
-    /// hyper ends the connection, which must stay open.
+    /// The socket ignores hyper's shutdown, because the connection is only parked.
     is_parking: AtomicBool,
 }
 

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 /// The largest body that is stored, unless an eighth of the cache is less.
 const MOST_BYTES: u64 = 8 << 20;
 
-/// One load of a URL. Those that wait for it go on when it is dropped.
+/// One load of a URL. The requests that wait for it continue when it is dropped.
 pub struct Load {
     store: Arc<Mutex<Store>>,
     key: String,

@@ -38,7 +38,7 @@ impl IdleLimit {
             return result;
         }
         while self.timer.as_mut().poll(cx).is_ready() {
-            // The connection itself holds one reference.
+            // One reference belongs to the connection, and each other one to a waiting request.
             if self.waiting.strong_count() > 1 {
                 self.silent_steps = 0;
             } else if self.silent_steps >= STEPS {
