@@ -55,6 +55,8 @@ struct DeferredQuestion {
     token: u64,
     ask: Ask,
     applied: u64,
+    /// The leader's commit index when the question arrived. Any member may have acknowledged a grant up to here.
+    commit: u64,
     since: Instant,
 }
 
@@ -334,12 +336,10 @@ impl Strong {
                     return;
                 }
                 for (token, ask) in asks {
-                    let since = now;
-                    self.answer(
-                        now,
-                        DeferredQuestion { from: Some(from), token, ask, applied, since },
-                        out,
-                    );
+                    let (from, commit) = (Some(from), self.raft.commit());
+                    let deferred =
+                        DeferredQuestion { from, token, ask, applied, commit, since: now };
+                    self.answer(now, deferred, out);
                 }
             }
             Message::Told(answers) => {
@@ -361,7 +361,10 @@ impl Strong {
         let seconds = match deferred.ask {
             _ if early => None,
             Ask::CaughtUp(id) => Some(i64::from(self.raft.is_caught_up(NodeId(id)))),
-            Ask::Renew(_) | Ask::Remaining(_) => self.leases.ask(now, deferred.ask),
+            Ask::Renew(_) | Ask::Remaining(_) => {
+                let knows_all_grants = self.applied >= deferred.commit;
+                self.leases.ask(now, deferred.ask).filter(|left| *left > 0 || knows_all_grants)
+            }
         };
         match (seconds, deferred.from) {
             (None, _) => self.deferred.push(deferred),

@@ -139,8 +139,9 @@ impl Strong {
             }
             if self.role == Role::Leader {
                 for (token, ask) in asks {
+                    let commit = self.raft.commit();
                     let deferred =
-                        DeferredQuestion { from: None, token, ask, applied: 0, since: now };
+                        DeferredQuestion { from: None, token, ask, applied: 0, commit, since: now };
                     self.answer(now, deferred, out);
                 }
             } else if !asks.is_empty() {

@@ -257,8 +257,14 @@ fn a_lease_question_waits_until_the_leader_has_applied_the_grant() {
     cluster.ask(follower, applied(index, granted()));
     cluster.ask(follower, Request::Ask { token: 1, ask: Ask::Renew(5) });
     assert!(!cluster.told(follower, &Event::Told { token: 1, seconds: 0 }), "not 'unknown'");
+    // The client of that follower renews at the other members, which lag too.
+    let others: Vec<_> = cluster.turns.keys().copied().filter(|id| *id != follower).collect();
+    for id in &others {
+        cluster.ask(*id, Request::Ask { token: 9, ask: Ask::Renew(5) });
+    }
     cluster.ask(leader, applied(index, granted()));
     assert!(cluster.told(follower, &Event::Told { token: 1, seconds: 60 }));
+    assert!(others.iter().all(|id| cluster.told(*id, &Event::Told { token: 9, seconds: 60 })));
     cluster.ask(follower, Request::Ask { token: 2, ask: Ask::Renew(6) });
     assert!(cluster.told(follower, &Event::Told { token: 2, seconds: 0 }), "no such lease");
 }
