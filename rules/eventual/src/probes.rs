@@ -143,7 +143,32 @@ impl Probes {
             if matters && Some(node) != local {
                 return Some(node);
             }
+            // The silence is forgotten here, so a wait for this node would begin again.
+            if let Some((former, _)) = &mut self.former {
+                former.remove(&node);
+            }
             self.peers.remove(&node);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_dead_former_owner_costs_one_wait_however_often_the_layout_changes() {
+        let (mut probes, layout, dead) = (Probes::default(), Layout::default(), NodeId(3));
+        probes.layout_changed([dead].into(), Instant(0));
+        let waits = (0..400).filter(|step| {
+            let now = Instant(0) + PAUSE * *step;
+            if step % 50 == 49 {
+                probes.layout_changed(BTreeSet::new(), now);
+            }
+            while probes.next(&layout, None, now).is_some() {}
+            probes.awaits_former_owners(&BTreeSet::new(), now)
+        });
+        let waited = PAUSE * waits.count() as u32;
+        assert!((UNREACHABLE..=UNREACHABLE + PAUSE).contains(&waited), "{waited:?}");
     }
 }
