@@ -152,7 +152,7 @@ impl Client {
             let client = lease(channel, options);
             keep_alive_once(client, request)
         });
-        Ok(answer.await?.filter(|answer| answer.ttl > 0))
+        Ok(Some(answer.await?).filter(|answer| answer.ttl > 0))
     }
 }
 
@@ -192,10 +192,12 @@ async fn collect(
 async fn keep_alive_once(
     mut client: LeaseClient<Channel>,
     request: Request<i64>,
-) -> Result<Response<Option<pb::LeaseKeepAliveResponse>>, Status> {
+) -> Result<Response<pb::LeaseKeepAliveResponse>, Status> {
     let request = request.map(|id| tokio_stream::once(pb::LeaseKeepAliveRequest { id }));
     let mut answers = client.lease_keep_alive(request).await?.into_inner();
-    Ok(Response::new(answers.message().await?))
+    // A stream that ends without an answer says nothing about the lease.
+    let unanswered = || Status::unavailable("the member did not answer the renewal");
+    Ok(Response::new(answers.message().await?.ok_or_else(unanswered)?))
 }
 
 macro_rules! clients {

@@ -27,6 +27,12 @@ impl Client {
 }
 
 impl KeepAlive {
+    /// Records that a grant or a renewal, sent at `asked`, has given the lease `ttl` seconds.
+    pub(crate) fn renewed(&mut self, asked: Instant, ttl: i64) {
+        let lifetime = Duration::from_secs(ttl.unsigned_abs());
+        (self.due, self.expires) = (asked + lifetime / 3, Some(asked + lifetime));
+    }
+
     /// Renews the lease when the next renewal is due. `Ok(None)` means that the lease has ended.
     ///
     /// # Errors
@@ -38,9 +44,7 @@ impl KeepAlive {
             match self.client.keep_alive_once(self.id).await {
                 Ok(None) => return Ok(None),
                 Ok(Some(answer)) => {
-                    let lifetime = Duration::from_secs(answer.ttl.unsigned_abs());
-                    self.due = asked + lifetime / 3;
-                    self.expires = Some(asked + lifetime);
+                    self.renewed(asked, answer.ttl);
                     return Ok(Some(answer));
                 }
                 Err(error) => {

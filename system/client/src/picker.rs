@@ -1,8 +1,8 @@
 //! Chooses the next endpoint to ask.
 //!
-//! The endpoints take turns. After an endpoint could not be reached, it is skipped for a while, so that one dead member
-//! of three does not cost every third call a refused connection. If no other endpoint is left, it is tried all the
-//! same. (tonic's own balanced channel keeps calling a dead endpoint, so it is not used.)
+//! The endpoints take turns. Each has a circuit breaker, which opens when the endpoint could not be reached. So one
+//! dead member of three does not cost every third call a refused connection. If no other endpoint is left, it is tried
+//! all the same. (tonic's own balanced channel keeps calling a dead endpoint, so it is not used.)
 //!
 //! Members of Quorate also say whom they suspect, and whether they are cut off themselves. Such endpoints are asked
 //! last.
@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use quorate_base::Dice;
+use quorate_resilience::{Breaker, BreakerSettings, BreakerState, Health};
 use quorate_tls::{CipherSuites, ClientFiles, ClientTls, Versions};
 use quorate_wire::native::v1::GossipAvoidResponse;
 use tokio::time::Instant;
@@ -23,8 +24,12 @@ use crate::error::Error;
 use crate::options::{Options, Tls};
 use crate::transport::{InProcess, Transport};
 
-/// How long an endpoint is skipped after it could not be reached.
-const PASS_OVER: Duration = Duration::from_millis(500);
+/// Opens at the first failed connection. After each pause, one call tries the endpoint again.
+fn closed_breaker() -> Breaker {
+    let pause = Duration::from_millis(500);
+    let settings = BreakerSettings { window: 1, least_calls: 1, pause, ..Default::default() };
+    Breaker::new(settings).expect("the settings are in range")
+}
 
 /// How often an endpoint in use is asked whom to avoid.
 const ASK_EVERY: Duration = Duration::from_secs(1);
@@ -63,7 +68,9 @@ pub(crate) struct Slot {
     pub(crate) reach: Arc<Reach>,
     /// The endpoint has answered, and no call has timed out or failed to connect since.
     has_answered: AtomicBool,
-    unreachable_since: Mutex<Option<Instant>>,
+    breaker: Mutex<Breaker>,
+    /// The breaker counts its time from here.
+    created: Instant,
     advice: Mutex<Advice>,
 }
 
@@ -71,8 +78,28 @@ impl Slot {
     /// Records whether the endpoint could be reached.
     pub(crate) fn mark(&self, reached: bool) {
         self.has_answered.store(reached, Ordering::Relaxed);
-        let mut since = self.unreachable_since.lock().expect("nothing panics with the lock held");
-        *since = if reached { None } else { Some(Instant::now()) };
+        let (mut breaker, now) = self.breaker(Instant::now());
+        // A call that had no other endpoint has no permit, and its result counts, too.
+        if breaker.state() != BreakerState::Closed {
+            *breaker = closed_breaker();
+        }
+        if !reached && let Ok(permit) = breaker.admit(now) {
+            breaker.record(now, permit, Health::Failed);
+        }
+    }
+
+    /// The breaker, and `now` on its clock.
+    fn breaker(&self, now: Instant) -> (MutexGuard<'_, Breaker>, quorate_base::Instant) {
+        let now = quorate_base::Instant(0) + now.saturating_duration_since(self.created);
+        (self.breaker.lock().expect("nothing panics with the lock held"), now)
+    }
+
+    /// Whether gossip trusts the endpoint, and its breaker admits one more call.
+    fn admits(&self, now: Instant) -> bool {
+        self.advised_rank(now) == Rank::Trusted && {
+            let (mut breaker, now) = self.breaker(now);
+            breaker.admit(now).is_ok()
+        }
     }
 
     /// Whether the endpoint answered the last call, and its advice is recent.
@@ -96,9 +123,11 @@ impl Slot {
     }
 
     fn rank(&self, now: Instant) -> Rank {
-        if self.is_passed_over(now) {
-            return Rank::Suspected;
-        }
+        let is_closed = self.breaker(now).0.state() == BreakerState::Closed;
+        if is_closed { self.advised_rank(now) } else { Rank::Suspected }
+    }
+
+    fn advised_rank(&self, now: Instant) -> Rank {
         let avoided = self.advice().avoided;
         let avoided = avoided.filter(|(_, since)| now.saturating_duration_since(*since) < AVOID);
         avoided.map_or(Rank::Trusted, |(rank, _)| rank)
@@ -117,11 +146,6 @@ impl Slot {
             }
             _ => error,
         }
-    }
-
-    fn is_passed_over(&self, now: Instant) -> bool {
-        let since = self.unreachable_since.lock().expect("nothing panics with the lock held");
-        since.is_some_and(|since| now.saturating_duration_since(since) < PASS_OVER)
     }
 }
 
@@ -158,7 +182,8 @@ impl Picker {
                 channel,
                 reach,
                 has_answered: AtomicBool::new(false),
-                unreachable_since: Mutex::new(None),
+                breaker: Mutex::new(closed_breaker()),
+                created: Instant::now(),
                 advice: Mutex::default(),
             });
         }
@@ -217,7 +242,7 @@ impl Picker {
             indices.map(|index| index % self.slots.len()).filter(|index| !tried.contains(index))
         };
         let rank = |index: &usize| self.slots[*index].rank(now);
-        let trusted = in_turn().find(|index| rank(index) == Rank::Trusted);
+        let trusted = in_turn().find(|index| self.slots[*index].admits(now));
         let index = trusted.or_else(|| in_turn().min_by_key(rank))?;
         Some((index, &self.slots[index]))
     }
@@ -325,6 +350,16 @@ mod tests {
         picker.pick(&[1]).expect("the first").1.mark(true);
         let picked: Vec<_> = (0..2).map(|_| picker.pick(&[]).expect("one").0).collect();
         assert!(picked.contains(&0), "it is back: {picked:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_call_tries_an_unreachable_endpoint_after_each_pause() {
+        let picker = picker(2);
+        picker.slot(0).mark(false);
+        for _ in 0..3 {
+            tokio::time::advance(Duration::from_millis(500)).await;
+            assert_eq!((0..10).filter(|_| picker.pick(&[]).expect("one").0 == 0).count(), 1);
+        }
     }
 
     #[tokio::test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use quorate_wire::etcd::etcdserverpb::{LeaseGrantRequest, LeaseRevokeRequest};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 use crate::{Client, Error};
 
@@ -24,9 +25,11 @@ impl Client {
     /// Any [`Error`] of the grant.
     pub async fn session(&self, ttl: Duration) -> Result<Session, Error> {
         let ttl = i64::try_from(ttl.as_secs()).unwrap_or(i64::MAX);
-        let lease = self.lease_grant(LeaseGrantRequest { ttl, id: 0 }).await?.id;
-        let (end, ended) = watch::channel(false);
+        let asked = Instant::now();
+        let granted = self.lease_grant(LeaseGrantRequest { ttl, id: 0 }).await?;
+        let (lease, (end, ended)) = (granted.id, watch::channel(false));
         let mut renewals = self.keep_alive(lease);
+        renewals.renewed(asked, granted.ttl);
         let renewing = quorate_env::spawn(async move {
             while let Ok(Some(_)) = renewals.next().await {}
             end.send_replace(true);
