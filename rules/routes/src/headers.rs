@@ -39,10 +39,18 @@ pub fn items<'a>(
 }
 
 fn remove(headers: &mut HeaderMap, is_unwanted: impl Fn(&HeaderName) -> bool) {
-    let named = items(headers, &header::CONNECTION).filter(|it| *it != "keep-alive");
-    let named = named.filter_map(|it| it.parse().ok()).filter(|it| *it != header::HOST);
-    let unwanted = headers.keys().filter(|name| is_of_connection(name) || is_unwanted(name));
-    for name in unwanted.cloned().chain(named).collect::<Vec<HeaderName>>() {
+    let mut names = Vec::new();
+    for (name, value) in &*headers {
+        if name == header::CONNECTION && value != "keep-alive" {
+            let named = value.as_bytes().split(|it| *it == b',').map(<[u8]>::trim_ascii);
+            let named = named.filter_map(|it| HeaderName::from_bytes(it).ok());
+            names.extend(named.filter(|it| *it != header::HOST));
+        }
+        if is_of_connection(name) || is_unwanted(name) {
+            names.push(name.clone());
+        }
+    }
+    for name in names {
         headers.remove(name);
     }
 }

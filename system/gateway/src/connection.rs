@@ -3,6 +3,7 @@
 //! hyper needs about 25 KiB for a connection of HTTP/1. So a connection that is idle for a moment is *parked*: hyper
 //! gives the socket back, and gets it again with the next bytes.
 
+use crate::idle::Ticks;
 use crate::pool::{CONNECTION_WINDOW, HEAD_BYTES, STREAM_WINDOW};
 use crate::proxy::{self, Peer};
 use bytes::{Buf as _, Bytes};
@@ -17,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 /// The time for the next head on a connection of HTTP/1.
 const HEAD: Duration = Duration::from_secs(75);
@@ -124,13 +125,13 @@ async fn serve_http1<S: Stream>(
     builder.preserve_header_case(true).max_buf_size(HEAD_BYTES);
     let mut connection =
         builder.serve_connection(TokioIo::new(socket), service(peer)).with_upgrades();
-    let earlier = peer.requests.load(Relaxed);
+    let (earlier, mut ticks) = (peer.requests.load(Relaxed), Ticks::new(PARK_AFTER));
     let is_closing = loop {
         let requests = peer.requests.load(Relaxed);
         tokio::select! {
             biased;
             _ = &mut connection => return None,
-            () = sleep(PARK_AFTER) => {}
+            () = std::future::poll_fn(|cx| ticks.poll(cx)) => {}
         }
         let is_busy = Arc::strong_count(&peer.running) > 1 || flags.is_blocked.load(Relaxed);
         let is_closing = peer.closing.has_changed().unwrap_or(true);

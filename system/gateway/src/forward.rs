@@ -134,7 +134,7 @@ impl Exchange<'_> {
     /// Sends the request to one instance. A connection that has ended while it was idle is replaced, and counts for
     /// nothing.
     async fn attempt(
-        &self,
+        &mut self,
         (instance, protocol): (&Arc<Instance>, &Protocol),
         (is_repeatable, patience): (bool, Duration),
         mut body: Upload,
@@ -187,12 +187,14 @@ impl Exchange<'_> {
 
     /// The request as an instance gets it.
     fn outgoing(
-        &self,
+        &mut self,
         instance: &Instance,
         protocol: &Protocol,
         body: Upload,
     ) -> Result<Request<Upload>, Failure> {
-        let (route, mut request) = (&self.live.route, self.request.clone());
+        // hyper reads the answer into the map that it was given. The original has room for that, and a copy has none.
+        let copy = self.request.clone();
+        let (route, mut request) = (&self.live.route, std::mem::replace(&mut self.request, copy));
         let invalid = || Failure::new(400, "bad-request", "the host or the path is not valid");
         let fields = &mut request.headers;
         if route.auth == Some(Auth::Token) {
@@ -215,8 +217,8 @@ impl Exchange<'_> {
         }
         let (mut uri, whole) = (http::uri::Parts::default(), request.uri.path_and_query());
         let stripped = request.uri.path().len() - route.forwarded_path(request.uri.path()).len();
-        if let Ok(prefix) = HeaderValue::from_str(&request.uri.path()[..stripped])
-            && stripped > 0
+        if stripped > 0
+            && let Ok(prefix) = HeaderValue::from_str(&request.uri.path()[..stripped])
         {
             fields.insert("x-forwarded-prefix", prefix);
         }

@@ -3,7 +3,7 @@
 use std::io;
 use std::pin::Pin;
 use std::sync::Weak;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
@@ -12,11 +12,37 @@ use tokio::time::{Instant, Sleep, sleep};
 /// The limit is measured in this many steps, so that no read or write needs the clock.
 const STEPS: u32 = 8;
 
+/// A timer that ends again and again. A poll before its end costs far less than that of a [`Sleep`].
+pub struct Ticks {
+    period: Duration,
+    timer: Pin<Box<Sleep>>,
+    /// The task that the timer wakes.
+    waker: Option<Waker>,
+}
+
+impl Ticks {
+    pub fn new(period: Duration) -> Ticks {
+        Ticks { period, timer: Box::pin(sleep(period)), waker: None }
+    }
+
+    pub fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        if !self.timer.is_elapsed()
+            && self.waker.as_ref().is_some_and(|it| it.will_wake(cx.waker()))
+        {
+            return Poll::Pending;
+        }
+        self.waker = Some(cx.waker().clone());
+        ready!(Pin::new(&mut tokio::task::unconstrained(&mut self.timer)).poll(cx));
+        self.waker = None;
+        self.timer.as_mut().reset(Instant::now() + self.period);
+        Poll::Ready(())
+    }
+}
+
 /// A connection that fails when no byte has passed in either direction for a time.
 pub struct IdleLimit {
     stream: TcpStream,
-    step: Duration,
-    timer: Pin<Box<Sleep>>,
+    steps: Ticks,
     silent_steps: u32,
     /// The requests that wait for an answer. They have a time limit of their own.
     waiting: Weak<()>,
@@ -24,8 +50,7 @@ pub struct IdleLimit {
 
 impl IdleLimit {
     pub fn new(stream: TcpStream, limit: Duration, waiting: Weak<()>) -> IdleLimit {
-        let step = limit / STEPS;
-        IdleLimit { stream, step, timer: Box::pin(sleep(step)), silent_steps: 0, waiting }
+        IdleLimit { stream, steps: Ticks::new(limit / STEPS), silent_steps: 0, waiting }
     }
 
     fn watch<T>(
@@ -37,7 +62,7 @@ impl IdleLimit {
             self.silent_steps = 0;
             return result;
         }
-        while self.timer.as_mut().poll(cx).is_ready() {
+        while self.steps.poll(cx).is_ready() {
             // One reference belongs to the connection, and each other one to a waiting request.
             if self.waiting.strong_count() > 1 {
                 self.silent_steps = 0;
@@ -45,7 +70,6 @@ impl IdleLimit {
                 return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
             }
             self.silent_steps += 1;
-            self.timer.as_mut().reset(Instant::now() + self.step);
         }
         Poll::Pending
     }

@@ -12,7 +12,7 @@ use quorate_discovery::{Policy, Refusal};
 use quorate_routes::{Instance, Instant};
 use quorate_tls::{ClientFiles, ClientTls, Versions};
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -61,7 +61,7 @@ pub struct Connection {
 
 thread_local! {
     /// The idle connections by address, each with the time of its last use, the newest last.
-    static IDLE_CONNECTIONS: RefCell<HashMap<String, Vec<(Instant, Connection)>>> = RefCell::default();
+    static IDLE_CONNECTIONS: RefCell<BTreeMap<String, Vec<(Instant, Connection)>>> = RefCell::default();
 }
 
 impl Connection {
