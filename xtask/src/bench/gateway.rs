@@ -8,11 +8,12 @@ use super::cpu;
 use super::failure::{Failure, Result, file_failure, io_failure};
 use super::gateway_faults;
 use super::redis::{lone_member, median};
+use super::server::Server;
 use clap::Args;
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// Options of `xtask bench gateway`.
@@ -64,20 +65,6 @@ const PEERS: [(&str, &str, &str); 4] = [
     ),
 ];
 
-/// A server, which ends with this value.
-struct Server {
-    name: &'static str,
-    port: u16,
-    child: Child,
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 /// Sends a GET on a connection that stays open. True if the answer is a 200.
 fn get(stream: &mut TcpStream, path: &str) -> std::io::Result<bool> {
     stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: shop\r\n\r\n").as_bytes())?;
@@ -86,18 +73,6 @@ fn get(stream: &mut TcpStream, path: &str) -> std::io::Result<bool> {
 }
 
 impl Server {
-    fn start(
-        name: &'static str,
-        port: u16,
-        mut command: Command,
-        directory: &Path,
-    ) -> Result<Server> {
-        command.current_dir(directory).env("HOME", directory).env("GOMAXPROCS", "1");
-        let child =
-            command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
-        Ok(Server { name, port, child: child.map_err(io_failure(format!("start {name}")))? })
-    }
-
     fn peer(
         (name, line, text): (&'static str, &str, &str),
         [port, backend]: [u16; 2],
@@ -113,27 +88,16 @@ impl Server {
         let line = fill(line);
         let mut words = line.split_whitespace();
         let mut command = Command::new(words.next().unwrap_or_default());
-        command.args(words).arg(file);
-        Server::start(name, port, command, directory)
-    }
-
-    fn connect(&self) -> std::io::Result<TcpStream> {
-        TcpStream::connect(("127.0.0.1", self.port))
+        command.args(words).arg(file).current_dir(directory);
+        Server::start(name, port, command.env("HOME", directory).env("GOMAXPROCS", "1"), directory)
     }
 
     fn until_serves(&self, path: &str) -> Result<()> {
-        let begun = Instant::now();
-        while !self.connect().and_then(|mut stream| get(&mut stream, path)).unwrap_or(false) {
-            if begun.elapsed() > Duration::from_secs(30) {
-                return Err(Failure::Wrong(format!("{} does not serve {path}", self.name)));
-            }
-            std::thread::sleep(Duration::from_millis(1));
-        }
-        Ok(())
+        self.until(path, |mut stream| get(&mut stream, path))
     }
 
     /// The requests in a second, and the microseconds of processor time for each.
-    fn measure(&self, path: &str) -> Result<[f64; 2]> {
+    fn measure_path(&self, path: &str) -> Result<[f64; 2]> {
         self.until_serves(path)?;
         let (before, url) =
             (cpu::time_of(self.child.id())?, format!("http://127.0.0.1:{}{path}", self.port));
@@ -165,19 +129,18 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
     let quorate = |line: String| {
         let mut command = Command::new(&binary);
         command.args(line.split(' ')).arg(format!("--endpoints=127.0.0.1:{}", ports[0]));
+        command.current_dir(directory);
         command
     };
-    let route =
-        |name: &str, rest: String| match quorate(format!("route add {name} --path /{name} {rest}"))
-            .output()
-        {
-            Ok(output) if output.status.success() => Ok(()),
-            other => Err(Failure::Wrong(format!("the route {name} cannot be added: {other:?}"))),
-        };
+    let run = |line: String| match quorate(line.clone()).output() {
+        Ok(output) if output.status.success() => Ok(()),
+        other => Err(Failure::Wrong(format!("`{line}` has failed: {other:?}"))),
+    };
+    let route = |name: &str, rest: String| run(format!("route add {name} --path /{name} {rest}"));
     let member = Server::start(
         "the member",
         ports[0],
-        lone_member(&binary, directory, [ports[0], ports[1]]),
+        &mut lone_member(&binary, directory, [ports[0], ports[1]]),
         directory,
     )?;
     member.until_serves("/health")?;
@@ -187,7 +150,7 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
     route("plain", to.clone())?;
     route("cached", format!("{to} --cache 16MiB"))?;
     let line = format!("gateway --threads 1 --listen 127.0.0.1:{} --state-file state", ports[3]);
-    let ours = Server::start("quorate", ports[3], quorate(line), directory)?;
+    let ours = Server::start("quorate", ports[3], &mut quorate(line), directory)?;
     let peers = PEERS
         .into_iter()
         .zip(&ports[4..])
@@ -197,18 +160,23 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
     let lines: Vec<_> =
         lines.into_iter().chain(peers.iter().map(|it| (it.name, it, "/plain"))).collect();
     compare(&lines, arguments.rounds)?;
-    let change = |number: String| {
+    let time_until_used = |line: String, name: &str| {
         let begun = Instant::now();
-        route(&format!("new{number}"), to.clone())?;
-        ours.until_serves(&format!("/new{number}")).map(|()| begun.elapsed())
+        run(line)?;
+        ours.until_serves(&format!("/{name}")).map(|()| begun.elapsed())
     };
-    let changes = (0..20).map(|number| change(number.to_string())).collect::<Result<Vec<_>>>()?;
-    println!(
-        "from `route add` to its use, the longest of 20: {:.0?}",
-        changes.iter().max().unwrap_or(&Duration::ZERO)
-    );
+    let change =
+        |name: &str| time_until_used(format!("route add {name} --path /{name} {to}"), name);
+    let mut longest = [Duration::ZERO; 2];
+    for (service, name) in (0..20).map(|it| (format!("service{it}"), format!("new{it}"))) {
+        route(&service, format!("--to {service}"))?;
+        longest[0] = longest[0].max(change(&name)?);
+        let line = format!("service register {service} --address 127.0.0.1 --port {}", ports[2]);
+        longest[1] = longest[1].max(time_until_used(line, &service)?);
+    }
+    println!("from `route add` and `service register` to the use, longest of 20: {longest:.0?}");
     let add = |name: &str, rest: String| {
-        route(name, rest).and_then(|()| change(format!("-{name}")).map(drop))
+        route(name, rest).and_then(|()| change(&format!("after-{name}")).map(drop))
     };
     gateway_faults::run(ours.port, arguments.requests, directory, &add)?;
     let sink = TcpListener::bind("127.0.0.1:0").map_err(io_failure("listen"))?;
@@ -220,7 +188,7 @@ pub fn run(arguments: &GatewayArguments) -> Result<()> {
 fn compare(lines: &[(&str, &Server, &str)], count: u32) -> Result<()> {
     let mut rounds = vec![Vec::new(); lines.len()];
     for index in (0..count).flat_map(|_| 0..lines.len()) {
-        rounds[index].push(lines[index].1.measure(lines[index].2)?);
+        rounds[index].push(lines[index].1.measure_path(lines[index].2)?);
     }
     println!("{:<16} {:>10} {:>14}", "", "requests/s", "µs per request");
     for ((name, ..), rounds) in lines.iter().zip(rounds) {

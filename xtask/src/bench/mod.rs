@@ -38,6 +38,7 @@ mod progress;
 mod redis;
 mod report;
 mod run;
+mod server;
 mod streams;
 mod syncs;
 mod testbed;

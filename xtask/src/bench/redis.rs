@@ -6,16 +6,12 @@
 
 use super::cluster::free_ports;
 use super::cpu;
-use super::failure::{Failure, Result, file_failure, io_failure};
+use super::failure::{Failure, Result, io_failure};
+use super::server::Server;
 use clap::Args;
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
-
-/// The longest wait for a server.
-const READY: Duration = Duration::from_secs(30);
+use std::process::Command;
 
 /// Options of `xtask bench redis`.
 #[derive(Args)]
@@ -39,46 +35,16 @@ pub struct RedisArguments {
     keys: u32,
 }
 
-/// A server, which ends with this value.
-struct Server {
-    name: &'static str,
-    port: u16,
-    child: Child,
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // It may have ended already.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 impl Server {
-    fn start(name: &'static str, port: u16, command: &mut Command, log: &Path) -> Result<Server> {
-        let log = std::fs::File::create(log).map_err(file_failure("create", log))?;
-        let errors = log.try_clone().map_err(io_failure("share a log"))?;
-        let command = command.stdin(Stdio::null()).stdout(log).stderr(errors);
-        let child = command.spawn().map_err(io_failure(format!("start {name}")))?;
-        let (server, begun) = (Server { name, port, child }, Instant::now());
-        while !server.is_ready() {
-            if begun.elapsed() > READY {
-                return Err(Failure::Wrong(format!("{name} does not answer")));
-            }
-            std::thread::sleep(Duration::from_millis(50));
-        }
-        Ok(server)
-    }
-
-    fn is_ready(&self) -> bool {
-        let set = || -> std::io::Result<bool> {
-            let mut stream = TcpStream::connect(("127.0.0.1", self.port))?;
+    /// This server, once it takes a `SET`.
+    fn ready(self) -> Result<Server> {
+        self.until("SET", |mut stream| {
             stream.write_all(b"SET ready 1\r\n")?;
             let mut reply = String::new();
             BufReader::new(stream).read_line(&mut reply)?;
             Ok(reply.starts_with("+OK"))
-        };
-        set().unwrap_or(false)
+        })?;
+        Ok(self)
     }
 
     /// The requests per second of `SET` and of `GET`.
@@ -104,8 +70,7 @@ impl Server {
     fn load(&self, keys: u32) -> Result<f64> {
         const AT_ONCE: u32 = 1_000;
         let before = cpu::memory_of(self.child.id())?.rss;
-        let mut stream =
-            TcpStream::connect(("127.0.0.1", self.port)).map_err(io_failure("connect"))?;
+        let mut stream = self.connect().map_err(io_failure("connect"))?;
         let mut replies = BufReader::new(stream.try_clone().map_err(io_failure("share a socket"))?);
         let value = "v".repeat(64);
         for first in (0..keys).step_by(AT_ONCE as usize) {
@@ -132,7 +97,7 @@ fn redis(directory: &Path, port: u16) -> Result<Server> {
     let flags = format!("--port {port} --bind 127.0.0.1 --appendonly yes --appendfsync always");
     let mut command = Command::new("redis-server");
     command.args(flags.split(' ')).args(["--save", "", "--dir"]).arg(directory);
-    Server::start("redis", port, &mut command, &directory.join("redis.log"))
+    Server::start("redis", port, &mut command, directory)?.ready()
 }
 
 /// The command for a cluster of one member, with its ports for clients and peers.
@@ -156,7 +121,7 @@ pub fn lone_member(binary: &Path, directory: &Path, ports: [u16; 2]) -> Command 
 fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
     let mut command = lone_member(binary, directory, [ports[1], ports[2]]);
     command.arg(format!("--listen-redis-urls=redis://127.0.0.1:{}", ports[0]));
-    Server::start("quorate", ports[0], &mut command, &directory.join("quorate.log"))
+    Server::start("quorate", ports[0], &mut command, directory)?.ready()
 }
 
 pub fn median(rates: &mut [f64]) -> f64 {
