@@ -12,6 +12,7 @@ use clap::Args;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 /// Options of `xtask bench redis`.
 #[derive(Args)]
