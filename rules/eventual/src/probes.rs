@@ -1,7 +1,8 @@
 //! Finds the first owner of a key that answers, for the [operations that have one order](crate#one-order).
 //!
-//! Such an operation must not be sent twice. So it goes only to an owner that has answered a *probe* which was sent after the operation arrived. One probe
-//! serves all operations that wait. A probe is a question for the status of a replica, and needs no disk.
+//! Such an operation must not be sent twice. So it goes only to an owner that has answered a *probe* which was sent
+//! after the operation arrived. One probe serves all operations that wait. A probe is a question for the status of a
+//! replica, and needs no disk.
 
 use crate::ask::Told;
 use quorate_base::{Instant, NodeId};
@@ -67,7 +68,8 @@ impl Probes {
         Some(open.silence(now)).filter(|silence| *silence < patience)
     }
 
-    /// The first of these owners that is reachable. `None` while the question with this id must wait. `local` needs no probe.
+    /// The first of these owners that is reachable. `None` while the question with this id must wait. `local` needs no
+    /// probe.
     pub fn first(
         &mut self,
         id: u64,
@@ -98,7 +100,8 @@ impl Probes {
         self.former = Some((all.collect(), now + UNREACHABLE));
     }
 
-    /// A node has answered under the present layout. Before that, it has sent its unfinished writes to the present owners.
+    /// A node has answered under the present layout. Before that, it has sent its unfinished writes to the present
+    /// owners.
     pub fn has_layout(&mut self, node: NodeId) {
         if let Some((former, _)) = &mut self.former {
             former.remove(&node);

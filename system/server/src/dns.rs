@@ -1,4 +1,5 @@
-//! Serves DNS by UDP and TCP, on threads of its own. A query reads the index in memory, and never waits for another member.
+//! Serves DNS by UDP and TCP, on threads of its own. A query reads the index in memory, and never waits for another
+//! member.
 
 #![allow(clippy::disallowed_types, reason = "simulated networks have no datagrams")]
 
@@ -40,6 +41,11 @@ pub fn bind(options: &DiscoveryOptions) -> Result<Vec<Sockets>, ServeError> {
     };
     let failed = |address: String, error: io::Error| {
         ServeError::Start(cannot_listen(&address, "--listen-dns", &error))
+    };
+    // The port that the system chooses for UDP may be taken for TCP.
+    let bind = |address: &std::net::SocketAddr| {
+        let more = if address.port() == 0 { 100 } else { 0 };
+        (0..more).fold(bind(address), |bound: io::Result<_>, _| bound.or_else(|_| bind(address)))
     };
     let all = options.listen_dns.iter();
     all.map(|address| bind(address).map_err(|error| failed(address.to_string(), error))).collect()

@@ -76,8 +76,9 @@ impl Strong {
     }
 
     pub(super) fn settle_proposals(&mut self, now: Instant, out: &mut Out<Self>) {
-        // The leader first sends its state to a member with an empty log. The state has no responses: if it had the effects of a command of this member, the
-        // caller would never learn the outcome. So commands wait until the member has the state.
+        // The leader first sends its state to a member with an empty log. The state has no responses: if it had the
+        // effects of a command of this member, the caller would never learn the outcome. So commands wait until the
+        // member has the state.
         if self.raft.last_id().index == 0 {
             return;
         }
