@@ -270,6 +270,9 @@ fn field(text: &str) -> Result<Field, String> {
 
 fn written_field(text: &str) -> Result<Field, String> {
     let (name, value) = field(text)?;
+    if !text.contains(':') {
+        return Err("write a header as NAME: VALUE, or as NAME: to remove it".into());
+    }
     if headers::is_of_connection(&name) || name == http::header::CONTENT_LENGTH {
         return Err("this header belongs to a connection, and cannot be set".into());
     }

@@ -65,6 +65,8 @@ impl Drop for Download {
     fn drop(&mut self) {
         if self.is_end_stream() {
             self.complete();
+        } else if let Some(record) = &mut self.record {
+            record.error.get_or_insert("unread-answer");
         }
     }
 }

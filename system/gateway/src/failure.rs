@@ -7,7 +7,7 @@ use quorate_routes::Refusal;
 use std::time::Duration;
 
 /// Why a request has no answer of an instance.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Failure {
     status: StatusCode,
     /// The cause for programs and metrics.

@@ -38,6 +38,8 @@ enum Miss {
     NotSent(Upload, String),
     Broken(String),
     TimedOut,
+    /// The instance says that it cannot work.
+    Refused(http::StatusCode),
     /// The client has not sent its body. That says nothing about the instance.
     OfClient(Failure),
 }
@@ -65,10 +67,8 @@ impl Exchange<'_> {
             let outcome = match &result {
                 Ok((response, _)) => Outcome::Answered(response.status().as_u16()),
                 Err(Miss::NotSent(..)) => Outcome::NotSent,
-                Err(Miss::Broken(_) | Miss::TimedOut) => Outcome::Unanswered,
-                Err(Miss::OfClient(_)) => {
-                    return Err(self.explain(result.err(), &instance).0.in_doubt(true));
-                }
+                Err(Miss::OfClient(failure)) => return Err(failure.clone().in_doubt(true)),
+                Err(_) => Outcome::Unanswered,
             };
             is_in_doubt |= outcome != Outcome::NotSent;
             let next = lock(&live.dispatcher).attempted(now(), call, outcome);
@@ -78,7 +78,8 @@ impl Exchange<'_> {
                         clean(response).map(|body| Stream { body, connection, running }.into())
                     );
                 }
-                (result, _) => self.explain(result.err(), &instance),
+                (Ok((response, _)), _) => self.explain(Miss::Refused(response.status()), &instance),
+                (Err(miss), _) => self.explain(miss, &instance),
             };
             let (Next::Again(at), Some(again)) = (next, unsent.or(kept)) else {
                 return Err(failure.in_doubt(is_in_doubt));
@@ -101,26 +102,26 @@ impl Exchange<'_> {
     }
 
     /// The answer for the client, and the body if it was not sent. The address of the instance goes only to the log.
-    fn explain(&mut self, miss: Option<Miss>, instance: &Instance) -> (Failure, Option<Upload>) {
+    fn explain(&mut self, miss: Miss, instance: &Instance) -> (Failure, Option<Upload>) {
         let (failure, body, why) = match miss {
-            Some(Miss::OfClient(failure)) => return (failure, None),
-            Some(Miss::NotSent(body, why)) => {
+            Miss::OfClient(failure) => return (failure, None),
+            Miss::NotSent(body, why) => {
                 let text = "no instance could be reached; the log of the gateway says why";
                 (Failure::new(502, "unreachable", text), Some(body), why)
             }
-            Some(Miss::TimedOut) => {
+            Miss::TimedOut => {
                 let text = "the instance has not answered in time";
                 (Failure::new(504, "timeout", text), None, text.to_owned())
             }
-            Some(Miss::Broken(why)) => (
+            Miss::Broken(why) => (
                 Failure::new(502, "broken", "the connection to the instance has broken"),
                 None,
                 why,
             ),
-            None => (
+            Miss::Refused(status) => (
                 Failure::new(502, "broken", "the instance cannot work"),
                 None,
-                "it cannot work".into(),
+                format!("it answers {status}"),
             ),
         };
         let warned = &mut lock(&self.live.counters).warned;

@@ -50,6 +50,9 @@ pub struct IdleLimit {
 
 impl IdleLimit {
     pub fn new(stream: TcpStream, limit: Duration, waiting: Weak<()>) -> IdleLimit {
+        // Otherwise the kernel takes megabytes at once, and a client that reads them slowly seems to be idle.
+        #[cfg(target_os = "linux")]
+        let _ = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(64 << 10);
         IdleLimit { stream, steps: Ticks::new(limit / STEPS), silent_steps: 0, waiting }
     }
 

@@ -132,7 +132,8 @@ impl Queue {
 
 /// Starts the thread that exports spans until the queue is closed and empty.
 pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<Thread, String> {
-    let collector = &options.collector;
+    let collector =
+        options.collector.trim_start_matches("http://").trim_end_matches('/').to_owned();
     let endpoint = Endpoint::from_shared(format!("http://{collector}"))
         .map_err(|error| format!("{collector:?} is no address of a collector: {error}"))?;
     let endpoint = endpoint.connect_timeout(PATIENCE).timeout(PATIENCE);
@@ -154,7 +155,9 @@ pub fn start(options: &TraceOptions, queue: Arc<Queue>) -> Result<Thread, String
                 // Logged only when the state changes, because a collector that fails does so for a while.
                 match &sent {
                     Ok(()) if !works => tracing::info!("the collector takes spans again"),
-                    Err(error) if works => tracing::warn!("spans are lost: {error}"),
+                    Err(error) if works => {
+                        tracing::warn!("spans are lost: {error} (the collector is {collector})")
+                    }
                     Ok(()) | Err(_) => {}
                 }
                 works = sent.is_ok();

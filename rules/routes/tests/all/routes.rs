@@ -24,6 +24,7 @@ fn a_wrong_setting_is_named_with_its_value_and_what_is_allowed() {
         ("to web; rate fast", "such as 100/s"),
         ("to web; balance random", "round-robin"),
         ("to web; jwt-issuer me", "needs `auth jwt`"),
+        ("to web; set-header nocolon", "or as NAME: to remove it"),
         ("to web; set-header Transfer-Encoding: chunked", "belongs to a connection"),
     ] {
         let error = try_route("shop", settings).unwrap_err();

@@ -119,7 +119,11 @@ async fn dispatch(
     let call = dispatcher.admit(now, route.key_of(&request.headers, flags.client), true, false);
     let picked = call.and_then(|mut call| Ok((dispatcher.pick(now, &mut call)?.0, call.reason())));
     let (instance, why) = match picked {
-        Ok((instance, Some(why))) => (Some(instance.address.clone()), why.to_string()),
+        // In a first attempt, the balancer is told to leave out only the instances of other zones.
+        Ok((instance, Some(why))) => {
+            let why = why.to_string().replace("tried already", "in another zone");
+            (Some(instance.address.clone()), why)
+        }
         _ => (
             None,
             "no target has a healthy instance, so the answer is 503; see `quorate service list`"

@@ -39,7 +39,7 @@ struct ServerFlags {
     #[arg(long, value_name = "FILE")]
     access_log: Option<PathBuf>,
     /// Send spans to this OpenTelemetry collector, by gRPC without TLS
-    #[arg(long, value_name = "HOST:PORT")]
+    #[arg(long, value_name = "HOST:PORT", value_parser = collector)]
     trace_to: Option<String>,
     /// How many of a million requests without a traceparent are traced
     #[arg(long, default_value_t = 10_000, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(..=1_000_000))]
@@ -59,6 +59,15 @@ struct ServerFlags {
     /// The number of threads for requests [default: one for each processor; 1 for a sidecar]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     threads: Option<u16>,
+}
+
+fn collector(text: &str) -> Result<String, String> {
+    let address = text.trim_start_matches("http://").trim_end_matches('/');
+    let is_valid = |(host, port): (&str, &str)| !host.contains('/') && port.parse::<u16>().is_ok();
+    match address.rsplit_once(':').is_some_and(is_valid) {
+        true => Ok(address.to_owned()),
+        false => Err("write HOST:PORT with a port up to 65535, such as 127.0.0.1:4317".into()),
+    }
 }
 
 fn idle_timeout(text: &str) -> Result<Duration, String> {
