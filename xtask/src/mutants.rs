@@ -25,6 +25,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         "quorate-crdt",
         "quorate-eventual",
         "quorate-ids",
+        "quorate-ledger",
         "quorate-detector",
         "quorate-discovery",
         "quorate-snapshot",

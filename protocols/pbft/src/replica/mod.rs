@@ -73,8 +73,8 @@ enum Own {
 }
 
 impl<K: Keys> Pbft<K> {
-    /// Starts a replica from its journal, whose oldest write comes first. The first event is [`Event::Restored`] if there is a stable
-    /// checkpoint; otherwise the host begins with its initial state.
+    /// Starts a replica from its journal, whose oldest write comes first. The first event is [`Event::Restored`] if
+    /// there is a stable checkpoint; otherwise the host begins with its initial state.
     ///
     /// # Errors
     /// The settings cannot work.
@@ -163,8 +163,8 @@ impl<K: Keys> Pbft<K> {
         }
     }
 
-    /// The shortest journal from which a replica starts in this state. The host may put it in the place of everything that it has written so
-    /// far, for example when a checkpoint became stable.
+    /// The shortest journal from which a replica starts in this state. The host may put it in the place of everything
+    /// that it has written so far, for example when a checkpoint became stable.
     pub fn journal(&self) -> Vec<Write> {
         let mut journal: Vec<Write> = self.states.values().cloned().map(Write::State).collect();
         if self.stable.statement.sequence > 0 {
@@ -203,7 +203,8 @@ impl<K: Keys> Pbft<K> {
         self.view
     }
 
-    /// False while the replica waits for its view to begin. It then votes for nothing, but executes what the others decide.
+    /// False while the replica waits for its view to begin. It then votes for nothing, but executes what the others
+    /// decide.
     pub fn is_active(&self) -> bool {
         self.is_active
     }
@@ -216,6 +217,11 @@ impl<K: Keys> Pbft<K> {
     /// The sequence number of the last executed batch; `None` while the host has no usable state.
     pub fn executed(&self) -> Option<u64> {
         (!self.lacks_state && !self.starts).then_some(self.executed)
+    }
+
+    /// The number of the last executed request of a client; 0 if there was none.
+    pub fn last_number(&self, client: u64) -> u64 {
+        self.clients.get(&client).copied().unwrap_or(0)
     }
 
     /// The newest stable checkpoint. Its signatures convince everybody who knows the keys of the group.

@@ -1,0 +1,56 @@
+//! Why a ledger refuses something, or is not believed.
+
+use quorate_engine::EngineError;
+use std::fmt;
+
+/// A refusal, or a failed check.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Error {
+    /// An input is malformed, above a limit, or not proven. The text says which.
+    Invalid(String),
+    /// This replica cannot take an operation now. Nothing was done, and another replica may take it.
+    Unavailable(String),
+    /// A checkpoint has fewer entries than one that was seen before.
+    #[allow(missing_docs)]
+    Shorter { seen: u64, offered: u64 },
+    /// A checkpoint was not shown to contain one that was seen before.
+    #[allow(missing_docs)]
+    Forked { seen: u64, offered: u64 },
+    /// The data of this replica cannot be read, or differs from that of a quorum.
+    Damaged(String),
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::Invalid(text) | Error::Unavailable(text) => f.write_str(text),
+            Error::Shorter { seen, offered } => write!(
+                f,
+                "the ledger shows {offered} entries, and had {seen} before: the replica is behind, or was rolled back"
+            ),
+            Error::Forked { seen, offered } => write!(
+                f,
+                "the ledger of {offered} entries does not prove that it contains the {seen} that it had before: \
+                 keep both checkpoints as evidence"
+            ),
+            Error::Damaged(text) => write!(f, "{text}: replace this replica"),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<EngineError> for Error {
+    fn from(error: EngineError) -> Error {
+        Error::Damaged(error.to_string())
+    }
+}
+
+pub(crate) type Result<T> = std::result::Result<T, Error>;
+
+/// [`Error::Invalid`] with a formatted text.
+macro_rules! invalid {
+    ($($text:tt)*) => { $crate::Error::Invalid(format!($($text)*)) };
+}
+pub(crate) use invalid;

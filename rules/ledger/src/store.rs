@@ -1,0 +1,301 @@
+//! Keeps a ledger in a storage engine.
+//!
+//! | key | value |
+//! |---|---|
+//! | `HEAD` | the number of applied blocks, the hash of the last one, and the number of entries |
+//! | `BLOCK` number | a block without its entries, and the number of entries of each operation |
+//! | `ENTRY` index | an entry |
+//! | `HASHES` level, number | up to 16 roots of subtrees with 16 ^ level leaves |
+//! | `DONE` id | the index of the first entry of an operation |
+//! | `APPROVED` epoch, replica | the roster that a replica wants after an epoch |
+//! | `CHECKPOINT`, `POLICY`, `MARK` | the newest signed checkpoint; the policy; the number of published states |
+//!
+//! Blocks and entries after the head are known to be in the ledger, and wait for those before them.
+
+use crate::block::{Block, Operation};
+use crate::error::{Error, Result, invalid};
+use crate::note::Note;
+use crate::policy::{Policy, Roster};
+use crate::proof::{Checkpoint, Proof};
+use crate::tree::{self, Edge, Hash};
+use crate::wire::{Wire, fields};
+use bytes::Bytes;
+use quorate_base::NodeId;
+use quorate_engine::{Engine, EngineRead};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::Range;
+
+const HEAD: u8 = 1;
+const BLOCK: u8 = 2;
+const ENTRY: u8 = 3;
+const HASHES: u8 = 4;
+const DONE: u8 = 5;
+const APPROVED: u8 = 6;
+const CHECKPOINT: u8 = 7;
+const POLICY: u8 = 8;
+const MARK: u8 = 9;
+
+/// A record has the hashes for this height of the tree. A proof among 10 million entries reads at most 11 of them.
+const HEIGHT: u32 = 4;
+const WIDTH: u64 = 1 << HEIGHT;
+
+fn key(kind: u8, numbers: &[u64]) -> Vec<u8> {
+    [kind].into_iter().chain(numbers.iter().flat_map(|it| it.to_be_bytes())).collect()
+}
+
+fn damaged(what: &str) -> Error {
+    Error::Damaged(format!("{what} of the ledger is missing or cannot be read"))
+}
+
+/// The last applied block.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Head {
+    pub blocks: u64,
+    pub hash: Hash,
+    pub size: u64,
+}
+
+fields!(Head: blocks, hash, size);
+
+/// Reads a ledger in a published view of its engine.
+pub struct Reader<'a, V> {
+    view: &'a V,
+    /// The records of hashes that were read.
+    hashes: BTreeMap<(u32, u64), Vec<Hash>>,
+}
+
+impl<'a, V: EngineRead> Reader<'a, V> {
+    /// A reader for one request.
+    pub fn new(view: &'a V) -> Reader<'a, V> {
+        Reader { view, hashes: BTreeMap::new() }
+    }
+
+    fn get<T: Wire>(&self, key: &[u8]) -> Result<Option<T>> {
+        let decode = |bytes| T::decoded(&bytes).map_err(|_| damaged("a record"));
+        self.view.get(key)?.map(decode).transpose()
+    }
+
+    /// The policy, once the replica has started.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn policy(&self) -> Result<Option<Policy>> {
+        self.get(&[POLICY])
+    }
+
+    /// The newest checkpoint that a quorum has signed, and what it says.
+    ///
+    /// # Errors
+    /// There is none yet, or the engine cannot be read.
+    pub fn checkpoint(&self) -> Result<(Note, Checkpoint)> {
+        let unsigned = || Error::Unavailable("this replica has no signed checkpoint yet".into());
+        let note: Note = self.get(&[CHECKPOINT])?.ok_or_else(unsigned)?;
+        let checkpoint = note.text.parse()?;
+        Ok((note, checkpoint))
+    }
+
+    /// An entry, with the proof that the newest checkpoint has it.
+    ///
+    /// # Errors
+    /// That checkpoint has fewer entries, or the engine cannot be read.
+    pub fn proof(&mut self, index: u64) -> Result<Proof> {
+        let (checkpoint, Checkpoint { size, .. }) = self.checkpoint()?;
+        let hashes = self.roots(tree::inclusion(index, size)?)?;
+        let entry = self.stored_entries(index..index + 1)?.remove(0);
+        Ok(Proof { entry, index, hashes, checkpoint })
+    }
+
+    /// The newest checkpoint, with the proof that it contains the ledger of `seen` entries.
+    ///
+    /// # Errors
+    /// That checkpoint has fewer entries, or the engine cannot be read.
+    pub fn growth(&mut self, seen: u64) -> Result<(Note, Vec<Hash>)> {
+        let (note, Checkpoint { size, .. }) = self.checkpoint()?;
+        Ok((note, self.roots(tree::consistency(seen, size)?)?))
+    }
+
+    /// Some entries of the newest checkpoint. The caller limits their number.
+    ///
+    /// # Errors
+    /// That checkpoint has fewer entries, or the engine cannot be read.
+    pub fn entries(&self, indices: Range<u64>) -> Result<Vec<Bytes>> {
+        match self.checkpoint()?.1.size {
+            size if size < indices.end => {
+                Err(invalid!("there are {size} entries, not {}", indices.end))
+            }
+            _ => self.stored_entries(indices),
+        }
+    }
+
+    fn stored_entries(&self, indices: Range<u64>) -> Result<Vec<Bytes>> {
+        indices
+            .map(|at| self.view.get(&key(ENTRY, &[at]))?.ok_or_else(|| damaged("an entry")))
+            .collect()
+    }
+
+    /// The block with this number; the first is 1.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn block(&self, number: u64) -> Result<Option<Block>> {
+        let stored = self.get::<(Block, Vec<u64>)>(&key(BLOCK, &[number]))?;
+        let Some((mut block, counts)) = stored else { return Ok(None) };
+        let mut next = block.first;
+        for (operation, count) in block.operations.iter_mut().zip(counts) {
+            if let Operation::Append { entries, .. } = operation {
+                *entries = self.stored_entries(next..next + count)?;
+            }
+            next += count;
+        }
+        Ok(Some(block))
+    }
+
+    fn roots(&mut self, subtrees: Vec<Range<u64>>) -> Result<Vec<Hash>> {
+        subtrees.into_iter().map(|leaves| self.root(leaves)).collect()
+    }
+
+    /// The root of a subtree of applied entries.
+    pub(crate) fn root(&mut self, leaves: Range<u64>) -> Result<Hash> {
+        Ok(self.edge(leaves)?.root())
+    }
+
+    fn edge(&mut self, Range { mut start, end }: Range<u64>) -> Result<Edge> {
+        let mut edge = Edge { size: end - start, roots: Vec::new() };
+        while start < end {
+            let height = (end - start).ilog2();
+            let (level, count) = (height / HEIGHT, 1 << (height % HEIGHT));
+            let first = start >> (level * HEIGHT);
+            let hashes = self.record(level, first / WIDTH)?.get((first % WIDTH) as usize..);
+            let hashes = hashes.and_then(|it| it.get(..count)).ok_or_else(|| damaged("a hash"))?;
+            edge.roots.push(tree::root_of(hashes));
+            start += 1 << height;
+        }
+        Ok(edge)
+    }
+
+    fn record(&mut self, level: u32, number: u64) -> Result<&[Hash]> {
+        if !self.hashes.contains_key(&(level, number)) {
+            let hashes = self.get(&key(HASHES, &[level.into(), number]))?;
+            self.hashes.insert((level, number), hashes.unwrap_or_default());
+        }
+        Ok(&self.hashes[&(level, number)])
+    }
+
+    /// The index of an operation that is in an applied block.
+    pub(crate) fn index_of(&self, id: &Hash) -> Result<Option<u64>> {
+        self.get(&[&[DONE][..], &id.0].concat())
+    }
+
+    pub(crate) fn approved(&self, epoch: u64, replica: NodeId) -> Result<Option<Roster>> {
+        self.get(&key(APPROVED, &[epoch, replica.0]))
+    }
+}
+
+/// The ledger of a replica.
+pub(crate) struct Store<E: Engine> {
+    pub engine: E,
+    pub view: E::View,
+    pub mark: u64,
+    is_changed: bool,
+    pub head: Head,
+    edge: Edge,
+    /// The newest record of each level that was used, by its level and number.
+    open: BTreeMap<(u32, u64), Vec<Hash>>,
+}
+
+impl<E: Engine> Store<E> {
+    /// `founding` is the hash before the first block.
+    pub fn open(mut engine: E, founding: Hash) -> Result<Store<E>> {
+        let mut reader = Reader::new(&engine);
+        let head = reader.get(&[HEAD])?.unwrap_or(Head { blocks: 0, hash: founding, size: 0 });
+        let edge = reader.edge(0..head.size)?;
+        // The edge has read all records that are not full.
+        let (mark, open) = (reader.get(&[MARK])?.unwrap_or(0), reader.hashes);
+        Ok(Store { view: engine.publish(mark)?, engine, mark, is_changed: false, head, edge, open })
+    }
+
+    pub fn publish(&mut self) -> Result<()> {
+        if std::mem::take(&mut self.is_changed) {
+            self.mark += 1;
+            self.engine.put(&[MARK], &self.mark.encoded());
+            self.view = self.engine.publish(self.mark)?;
+        }
+        Ok(())
+    }
+
+    fn set(&mut self, key: &[u8], value: &[u8]) {
+        self.is_changed = true;
+        self.engine.put(key, value);
+    }
+
+    pub fn reader(&self) -> Reader<'_, E> {
+        Reader::new(&self.engine)
+    }
+
+    pub fn root(&self) -> Hash {
+        self.edge.root()
+    }
+
+    pub fn put_policy(&mut self, policy: &Policy) {
+        self.set(&[POLICY], &policy.encoded());
+    }
+
+    pub fn put_checkpoint(&mut self, note: &Note) {
+        self.set(&[CHECKPOINT], &note.encoded());
+    }
+
+    /// Stores a block that is known to be in the ledger.
+    pub fn put(&mut self, block: &Block) {
+        let (mut bare, mut counts, mut indices) = (block.clone(), Vec::new(), block.first..);
+        for operation in &mut bare.operations {
+            counts.push(operation.entries().len() as u64);
+            if let Operation::Append { entries, .. } = operation {
+                for (entry, index) in entries.drain(..).zip(&mut indices) {
+                    self.set(&key(ENTRY, &[index]), &entry);
+                }
+            }
+        }
+        self.set(&key(BLOCK, &[block.number]), &(bare, counts).encoded());
+    }
+
+    /// Makes a stored block the head.
+    pub fn apply(&mut self, block: &Block) -> Result<()> {
+        let Head { blocks, hash, size } = self.head;
+        if (block.number, block.previous, block.first) != (blocks + 1, hash, size) {
+            return Err(Error::Damaged(format!("block {blocks} differs from that of a quorum")));
+        }
+        let mut changed = BTreeMap::new();
+        for operation in &block.operations {
+            let id = [&[DONE][..], &operation.id(block.replica).0].concat();
+            self.set(&id, &self.edge.size.encoded());
+            if let Operation::Approve { roster, .. } = operation {
+                self.set(&key(APPROVED, &[block.place.0, block.replica.0]), &roster.encoded());
+            }
+            for entry in operation.entries() {
+                let index = self.edge.size;
+                self.edge.push(Hash::leaf(entry), |height, hash| {
+                    if height.is_multiple_of(HEIGHT) {
+                        let place = (height / HEIGHT, (index >> height) / WIDTH);
+                        match changed.entry(place) {
+                            Entry::Occupied(record) => record.into_mut(),
+                            Entry::Vacant(it) => {
+                                it.insert(self.open.remove(&place).unwrap_or_default())
+                            }
+                        }
+                        .push(hash);
+                    }
+                });
+            }
+        }
+        for ((level, number), hashes) in changed {
+            self.set(&key(HASHES, &[level.into(), number]), &hashes.encoded());
+            if hashes.len() < WIDTH as usize {
+                self.open.insert((level, number), hashes);
+            }
+        }
+        self.head = Head { blocks: block.number, hash: block.hash(), size: self.edge.size };
+        self.set(&[HEAD], &self.head.encoded());
+        Ok(())
+    }
+}
