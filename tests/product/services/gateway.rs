@@ -137,7 +137,6 @@ async fn wrong_input_is_refused_with_its_cause() {
         ("route apply json.yaml", 3, "line 4: \"fallback\""),
         ("gateway --listen 127.0.0.1:0 --state-file json.yaml", 1, "json.yaml is no state file"),
         ("route add shop --to web --path api", 128, "path \"api\": write whole segments"),
-        ("gateway --listen 127.0.0.1:0 --trace-to 127.0.0.1:99999", 1, "a port up to 65535"),
         ("route add shop", 128, "needs a target"),
         ("route apply routes.yaml", 3, "routes.yaml: route b: timeout \"soon\""),
         ("route remove a", 1, "there is no route \"a\""),
@@ -152,6 +151,8 @@ async fn wrong_input_is_refused_with_its_cause() {
         let error = shell.run(line).failed(code);
         assert!(error.contains(said), "{line}: {error}");
     }
+    let refused = shell.run("gateway --listen 127.0.0.1:0 --trace-to 127.0.0.1:99999");
+    assert!(refused.code == Some(1) && refused.err.contains("a port up to 65535"), "{refused:?}");
     assert_eq!(shell.run("g key").ok(), "", "released abbreviations stay");
 }
 
