@@ -49,6 +49,11 @@ impl From<EngineError> for Error {
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
+/// The beginning of a text, for a message.
+pub(crate) fn shortened(text: &str) -> &str {
+    text.char_indices().nth(140).map_or(text, |(end, _)| &text[..end])
+}
+
 /// [`Error::Invalid`] with a formatted text.
 macro_rules! invalid {
     ($($text:tt)*) => { $crate::Error::Invalid(format!($($text)*)) };

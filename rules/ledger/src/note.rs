@@ -1,6 +1,6 @@
 //! Signed notes, and the keys of Ed25519 that sign them (`c2sp.org/signed-note`).
 
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result, invalid, shortened};
 use crate::tree::Hash;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair as _, UnparsedPublicKey};
@@ -19,7 +19,8 @@ pub(crate) fn check_name(name: &str) -> Result<()> {
     let is_forbidden = |it: char| it.is_whitespace() || it.is_control() || it == '+';
     if name.is_empty() || name.len() > MAX_NAME_BYTES || name.contains(is_forbidden) {
         return Err(invalid!(
-            "the name {name:.140?} must have 1 to {MAX_NAME_BYTES} bytes, no space and no +"
+            "the name {:?} must have 1 to {MAX_NAME_BYTES} bytes, no space and no +",
+            shortened(name)
         ));
     }
     Ok(())
@@ -67,7 +68,9 @@ impl FromStr for PublicKey {
             let key = PublicKey::new(name, bytes.get(1..)?.try_into().ok()?).ok()?;
             (key.to_string() == text).then_some(key)
         };
-        read().ok_or_else(|| invalid!("{text:.200?} is no public key of Ed25519 as NAME+ID+KEY"))
+        read().ok_or_else(|| {
+            invalid!("{:?} is no public key of Ed25519 as NAME+ID+KEY", shortened(text))
+        })
     }
 }
 
@@ -176,7 +179,7 @@ impl FromStr for Note {
             Some((name.to_owned(), BASE64_STANDARD.decode(bytes).ok().filter(|it| it.len() > 4)?))
         };
         let signature =
-            |line| signature(line).ok_or_else(|| invalid!("{line:.60?} is no signature"));
+            |line| signature(line).ok_or_else(|| invalid!("{:?} is no signature", shortened(line)));
         let signatures = lines.split('\n').map(signature).collect::<Result<Vec<_>>>()?;
         if signatures.len() > MAX_SIGNATURES {
             let count = signatures.len();

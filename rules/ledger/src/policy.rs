@@ -17,7 +17,7 @@
 //!
 //! The first line of a handover has spaces and an origin has none, so no signature fits both it and a checkpoint.
 
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result, invalid, shortened};
 use crate::note::{Note, PublicKey, check_name};
 use crate::proof::{Checkpoint, Proof, decimal};
 use crate::tree::{self, Hash};
@@ -105,7 +105,8 @@ impl FromStr for Roster {
         let replica = |line: &str| {
             let parts = line.strip_prefix("replica ").and_then(|it| it.split_once(' '));
             let parts = parts.and_then(|(id, key)| Some((u64::from_str_radix(id, 16).ok()?, key)));
-            let (id, key) = parts.ok_or_else(|| invalid!("{line:.60?} is not `replica ID KEY`"))?;
+            let (id, key) =
+                parts.ok_or_else(|| invalid!("{:?} is not `replica ID KEY`", shortened(line)))?;
             Ok((NodeId(id), key.parse()?))
         };
         Roster::new(text.lines().map(replica).collect::<Result<Vec<_>>>()?)
@@ -227,8 +228,8 @@ impl Policy {
         let (checkpoint, origin) = (note.text.parse::<Checkpoint>()?, self.origin());
         if checkpoint.origin != origin {
             return Err(invalid!(
-                "the checkpoint is of {:.200?}, not of {origin:?}",
-                checkpoint.origin
+                "the checkpoint is of {:?}, not of {origin:?}",
+                shortened(&checkpoint.origin)
             ));
         }
         let size = checkpoint.size;

@@ -1,6 +1,6 @@
 //! Checkpoints (`c2sp.org/tlog-checkpoint`), and proofs for one entry (`c2sp.org/tlog-proof`).
 
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result, invalid, shortened};
 use crate::note::Note;
 use crate::tree::Hash;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -40,7 +40,8 @@ impl FromStr for Checkpoint {
         let [origin, size, root, ""] = text.split('\n').collect::<Vec<_>>()[..] else {
             return Err(invalid!("a checkpoint must have three lines: origin, size and root"));
         };
-        let size = decimal(size).ok_or_else(|| invalid!("{size:.30?} is no size of a ledger"))?;
+        let size = decimal(size)
+            .ok_or_else(|| invalid!("{:?} is no size of a ledger", shortened(size)))?;
         Ok(Checkpoint { origin: origin.to_owned(), size, root: root.parse()? })
     }
 }
@@ -78,7 +79,10 @@ impl FromStr for Proof {
         let (head, checkpoint) = text.split_once("\n\n").unwrap_or((text, ""));
         let mut lines = head.split('\n').peekable();
         if let Some(line) = lines.next().filter(|line| *line != PROOF_HEAD) {
-            return Err(invalid!("a proof begins with the line {PROOF_HEAD:?}, not {line:.40?}"));
+            return Err(invalid!(
+                "a proof begins with the line {PROOF_HEAD:?}, not {:?}",
+                shortened(line)
+            ));
         }
         let extra = lines.next_if(|line| line.starts_with("extra ")).map_or("", |line| &line[6..]);
         let entry = BASE64_STANDARD.decode(extra);

@@ -1,6 +1,6 @@
 //! A ledger as files that any web server can serve (`c2sp.org/tlog-tiles`).
 
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result, invalid, shortened};
 use crate::proof::{Checkpoint, decimal};
 use crate::store::Reader;
 use crate::tree::{Edge, Hash};
@@ -96,7 +96,7 @@ impl FromStr for Tile {
             (tile.to_string() == path).then_some(tile)
         };
         read().ok_or_else(|| {
-            invalid!("{path:.80?} is no path of a tile, such as tile/0/x001/234.p/8")
+            invalid!("{:?} is no path of a tile, such as tile/0/x001/234.p/8", shortened(path))
         })
     }
 }

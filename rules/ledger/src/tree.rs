@@ -1,6 +1,6 @@
 //! The Merkle tree of RFC 6962: its hashes, and proofs of inclusion and of consistency.
 
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result, invalid, shortened};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use quorate_base::mutant;
 use ring::digest::{Context, SHA256};
@@ -47,7 +47,9 @@ impl FromStr for Hash {
 
     fn from_str(text: &str) -> Result<Hash> {
         let bytes = BASE64_STANDARD.decode(text).ok().and_then(|it| it.try_into().ok());
-        bytes.map(Hash).ok_or_else(|| invalid!("{text:.60?} is not a hash of 32 bytes in base64"))
+        bytes
+            .map(Hash)
+            .ok_or_else(|| invalid!("{:?} is not a hash of 32 bytes in base64", shortened(text)))
     }
 }
 

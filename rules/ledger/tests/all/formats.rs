@@ -185,6 +185,7 @@ fn rosters_and_names_are_checked() {
     assert!(of(&[1, 2, 3]).unwrap_err().to_string().contains("needs 4 replicas"));
     assert!(of(&[1, 2, 3, 3]).unwrap_err().to_string().contains("a key of its own"));
     assert_eq!([4, 5, 6, 7].map(|count| founded("a", count).epoch().roster.quorum()), [3, 4, 5, 5]);
+    assert!("茶".repeat(9_000).parse::<Proof>().unwrap_err().to_string().len() < 600);
     for name in ["", "a b", "a+b", "a\n5"] {
         assert!(Policy::found(name, [0; 32], of(&[1, 2, 3, 4]).unwrap()).is_err(), "{name:?}");
     }
