@@ -129,7 +129,7 @@ impl Client {
     /// `max_age`, which bounds how old a value can be while the cluster cannot be reached.
     ///
     /// # Errors
-    /// Those of [`Client::watch`].
+    /// Those of [`Client::watch`], or [`Error::Timeout`] after the timeout of a request.
     pub async fn near_cache(
         &self,
         prefix: impl AsRef<[u8]>,
@@ -140,7 +140,13 @@ impl Client {
         let key = if prefix.is_empty() { Bytes::from_static(b"\0") } else { prefix.clone() };
         let request =
             WatchCreateRequest { key, range_end: prefix_end(&prefix), ..Default::default() };
-        let (client, watcher) = (self.clone(), self.watch(request.clone()).await?);
+        let (client, watch) = (self.clone(), self.watch(request.clone()));
+        let watcher = match self.options().request_timeout {
+            Some(after) => {
+                tokio::time::timeout(after, watch).await.map_err(|_| Error::Timeout { after })??
+            }
+            None => watch.await?,
+        };
         let entries = Entries::new(bytes, max_age);
         let current = Arc::new(Mutex::new(Arc::downgrade(&entries)));
         let shared = current.clone();
@@ -170,7 +176,7 @@ impl NearCache {
         lock(&self.current).upgrade().filter(|_| is_watched)
     }
 
-    /// Reads a key. Readers of a key that is not cached share one call.
+    /// Reads a key. Readers of a key that is not cached share one call. If it fails, they try once more.
     ///
     /// # Errors
     /// Any [`Error`] of that call.

@@ -182,6 +182,15 @@ async fn a_write_goes_round_a_member_that_is_held() {
 }
 
 #[tokio::test]
+async fn a_near_cache_does_not_wait_long_for_a_member_that_is_held() {
+    let held = std::net::TcpListener::bind("127.0.0.1:0").expect("bind");
+    let after = Duration::from_millis(200);
+    let client = client(vec![held.local_addr().expect("address").to_string()], after);
+    let error = client.near_cache("p/", 1_000, after).await.expect_err("nobody answers");
+    assert!(matches!(error, Error::Timeout { .. }), "{error:?}");
+}
+
+#[tokio::test]
 async fn a_write_that_was_sent_somewhere_may_have_happened() {
     let member = Member::default();
     let (_held, dead) = nobody();
