@@ -31,7 +31,7 @@ struct Step {
 }
 
 /// All steps. They take several hours on two cores.
-const STEPS: [Step; 16] = [
+const STEPS: [Step; 17] = [
     Step {
         name: "schedules",
         what: "5,000 adversarial schedules of Raft",
@@ -73,6 +73,12 @@ const STEPS: [Step; 16] = [
         what: "a million merges of CRDTs, and a billion unique ids",
         environment: &[],
         command: "cargo test --release -p quorate-crdt -p quorate-ids --test all -- --ignored",
+    },
+    Step {
+        name: "ledger",
+        what: "200 seeds of a ledger with replicas that lie",
+        environment: &[],
+        command: "cargo test -p quorate-ledger --test all soak_liars -- --ignored",
     },
     Step {
         name: "rights",

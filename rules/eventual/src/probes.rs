@@ -146,7 +146,7 @@ impl Probes {
             if matters && Some(node) != local {
                 return Some(node);
             }
-            // The silence is forgotten here, so a wait for this node would begin again.
+            // The record of this peer is dropped. As a former owner, it would be probed and waited for again.
             if let Some((former, _)) = &mut self.former {
                 former.remove(&node);
             }

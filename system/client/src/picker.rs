@@ -79,7 +79,7 @@ impl Slot {
     pub(crate) fn mark(&self, reached: bool) {
         self.has_answered.store(reached, Ordering::Relaxed);
         let (mut breaker, now) = self.breaker(Instant::now());
-        // A call that had no other endpoint has no permit, and its result counts, too.
+        // With no other endpoint left, a call ignores an open breaker. Its result replaces the breaker's state.
         if breaker.state() != BreakerState::Closed {
             *breaker = closed_breaker();
         }

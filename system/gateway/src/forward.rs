@@ -193,7 +193,7 @@ impl Exchange<'_> {
         protocol: &Protocol,
         body: Upload,
     ) -> Result<Request<Upload>, Failure> {
-        // hyper reads the answer into the map that it was given. The original has room for that, and a copy has none.
+        // hyper reuses the request's header map for the answer. It gets the original, which has spare capacity.
         let copy = self.request.clone();
         let (route, mut request) = (&self.live.route, std::mem::replace(&mut self.request, copy));
         let invalid = || Failure::new(400, "bad-request", "the host or the path is not valid");

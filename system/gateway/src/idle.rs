@@ -12,7 +12,7 @@ use tokio::time::{Instant, Sleep, sleep};
 /// The limit is measured in this many steps, so that no read or write needs the clock.
 const STEPS: u32 = 8;
 
-/// A timer that ends again and again. A poll before its end costs far less than that of a [`Sleep`].
+/// A periodic timer. Polling it between two ticks costs far less than polling a [`Sleep`].
 pub struct Ticks {
     period: Duration,
     timer: Pin<Box<Sleep>>,
@@ -50,7 +50,7 @@ pub struct IdleLimit {
 
 impl IdleLimit {
     pub fn new(stream: TcpStream, limit: Duration, waiting: Weak<()>) -> IdleLimit {
-        // Otherwise the kernel takes megabytes at once, and a client that reads them slowly seems to be idle.
+        // Limits the unsent bytes in the kernel. With megabytes there, a client that reads slowly would seem idle.
         #[cfg(target_os = "linux")]
         let _ = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(64 << 10);
         IdleLimit { stream, steps: Ticks::new(limit / STEPS), silent_steps: 0, waiting }

@@ -32,7 +32,7 @@ fn all_laws_hold() {
 }
 
 #[test]
-#[ignore = "it takes minutes"]
+#[ignore = "takes a minute: `cargo xtask soak` runs it"]
 fn soak_liars() {
     check_laws(0..SEEDS, &LAWS[2..3]);
 }
