@@ -1,6 +1,7 @@
 //! The catalogue, and this member as a node in it. Consul calls the program on a node its agent.
 
 use super::blocking::Source;
+use super::caller::commit;
 use super::reply::{Failed, Replied, Reply};
 use super::{Call, ConsulOptions};
 use crate::consul::ConsulState;
@@ -183,7 +184,10 @@ impl Call<'_> {
         let body = fields::parse(&self.body)?;
         let fields = Fields::of("the body", &body)?;
         self.check_datacenter(&fields.text("Datacenter")?)?;
-        self.write(of_node(&fields.required("Node")?), |draft| change(draft, fields)).await?;
+        let caller = self.authorize(&[(of_node(&fields.required("Node")?), Right::Write)]).await?;
+        let ((), revision) = commit(self.service, &caller, |draft| change(draft, fields)).await?;
+        // A stale read at this member sees the change, as at a server of Consul.
+        LocalCatalogue::of(self.service).reach(revision).await?;
         Ok(self.json(&true))
     }
 

@@ -126,6 +126,10 @@ impl Call<'_> {
         let datacenter = LocalCatalogue::of(self.service).datacenter();
         let run = |draft: &mut Draft<'_>| txn::run(draft, &operations, datacenter);
         let (results, revision) = caller::commit(self.service, &caller, run).await?;
+        let catalogue = quorate_discovery::keys::all();
+        if needs.iter().any(|(range, right)| *right == Right::Write && range.overlaps(&catalogue)) {
+            LocalCatalogue::of(self.service).reach(revision).await?;
+        }
         let mut reply = self.json(&txn::response(results, revision));
         reply.permit = self.service.budget.correct(permit, guess, reply.body.len() as u64);
         reply.set("x-consul-knownleader", true);
