@@ -23,15 +23,19 @@ pub enum Operation {
     Append { nonce: [u8; 16], entries: Vec<Bytes> },
     /// The operator of this replica wants the roster for the next epoch. That replaces an earlier wish.
     Approve { nonce: [u8; 16], roster: Roster },
+    /// Changes nothing, and is in no block. When it is done, this replica shows all appends that were acknowledged
+    /// before it began.
+    Barrier { nonce: [u8; 16] },
 }
 
-cases!(Operation: 1 Append { nonce, entries }, 2 Approve { nonce, roster });
+cases!(Operation: 1 Append { nonce, entries }, 2 Approve { nonce, roster }, 3 Barrier { nonce });
 
 impl Operation {
-    pub(crate) fn entries(&self) -> &[Bytes] {
+    /// The entries that it appends.
+    pub fn entries(&self) -> &[Bytes] {
         match self {
             Operation::Append { entries, .. } => entries,
-            Operation::Approve { .. } => &[],
+            Operation::Approve { .. } | Operation::Barrier { .. } => &[],
         }
     }
 
@@ -41,10 +45,15 @@ impl Operation {
             + match self {
                 Operation::Append { entries, .. } => entries.iter().map(|it| it.len() + 4).sum(),
                 Operation::Approve { roster, .. } => roster.to_string().len(),
+                Operation::Barrier { .. } => 0,
             }
     }
 
-    pub(crate) fn check(&self) -> Result<()> {
+    /// Checks the limits of an append.
+    ///
+    /// # Errors
+    /// The limit that it exceeds.
+    pub fn check(&self) -> Result<()> {
         let (bytes, lengths) = (self.bytes() - OVERHEAD, self.entries().iter().map(Bytes::len));
         match lengths.max() {
             None if matches!(self, Operation::Append { .. }) => {
@@ -73,7 +82,7 @@ impl Operation {
 pub struct Block {
     /// The number of blocks up to this one.
     pub number: u64,
-    /// The hash of the block before it, or of the founding roster.
+    /// The hash of the block before it; zeros for the first one.
     pub previous: Hash,
     /// Its epoch, and the sequence number of its batch there.
     pub place: (u64, u64),

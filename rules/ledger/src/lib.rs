@@ -12,7 +12,7 @@
 //! # The rules
 //!
 //! 1. *The origin names the founding keys.* It ends with the hash of the first roster, so nobody can give a ledger
-//!    other founders. A ledger that is founded again has another origin.
+//!    other founders. A ledger that is founded again, or restored from a [`backup`], has another origin.
 //! 2. *PBFT orders the appends.* Its clients are the replicas. Each has one request at a time, of a limited size, so
 //!    batches, view changes and the table of clients are limited too.
 //! 3. *An executed request becomes a block*, which has the hash of the block before it. Its entries feed one tree
@@ -28,13 +28,13 @@
 //! # Formats
 //!
 //! Notes, checkpoints, proofs and tiles are those of [C2SP](https://c2sp.org): `signed-note`, `tlog-checkpoint`,
-//! `tlog-proof` and `tlog-tiles`. The crates that have them bring a second library of cryptography, so they are not
+//! `tlog-proof`, `tlog-tiles` and `tlog-witness`. The crates that have them bring a second library of cryptography, so they are not
 //! used.
 //!
 //! # Left out, and what that costs
 //!
-//! - Members do not run ledgers yet: no keyspace has this kind.
-//! - A replica that lies can append entries that no user has sent. It cannot change or remove any.
+//! - A replica that lies can append entries that no user has sent, unless readers expect [`writers`] to sign. It cannot
+//!   change or remove any.
 //! - More than `f` keys of a past epoch can sign another past. That deceives only a reader who has no later checkpoint,
 //!   and who does not [ask for a proof](Policy::check_growth) that one contains it.
 //! - A replica that fetches blocks does not vote meanwhile.
@@ -43,8 +43,12 @@
 #![forbid(unsafe_code)]
 #![deny(missing_docs)]
 
+pub mod backup;
 mod block;
 mod error;
+mod instruction;
+#[doc(hidden)]
+pub mod liar;
 mod message;
 #[doc(hidden)]
 pub mod mutants;
@@ -56,12 +60,14 @@ mod store;
 pub mod tiles;
 pub mod tree;
 mod wire;
+pub mod writers;
 
 pub use block::{Block, MAX_APPEND_BYTES, MAX_ENTRY_BYTES, Operation};
 pub use error::Error;
+pub use instruction::Instruction;
 pub use message::{Event, Message, Request, Write};
 pub use note::{Note, PrivateKey, PublicKey};
-pub use policy::{Epoch, Policy, Roster};
-pub use proof::{Checkpoint, Proof};
+pub use policy::{Epoch, Founding, Policy, Roster};
+pub use proof::{Checkpoint, Growth, Proof};
 pub use replica::Replica;
 pub use store::Reader;

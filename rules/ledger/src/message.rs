@@ -33,15 +33,15 @@ cases!(Message:
 #[non_exhaustive]
 #[allow(missing_docs)]
 pub enum Write {
-    /// A write of the PBFT of an epoch.
-    Order { epoch: u64, write: pbft::Write },
+    /// A write of the PBFT of the epoch in the last summary.
+    Order(pbft::Write),
     /// A block that is known to be in the ledger.
     Block(Block),
-    /// The policy up to the present epoch.
-    Policy(Policy),
+    /// The policy, and all that the PBFT of its epoch needs. It replaces all earlier writes but the blocks.
+    Summary { policy: Policy, writes: Vec<pbft::Write> },
 }
 
-cases!(Write: 1 Order { epoch, write }, 2 Block(block), 3 Policy(policy));
+cases!(Write: 1 Order(write), 2 Block(block), 3 Summary { policy, writes });
 
 impl Message {
     /// Its bytes.
@@ -83,7 +83,7 @@ pub enum Request {
     Perform { token: u64, operation: Operation },
     /// Nobody waits for this token any more. The operation may still be carried out.
     Forget { token: u64 },
-    /// Asks the engine to make the published ledger durable.
+    /// Writes a summary, and asks the engine to make the published ledger durable.
     Sync,
     /// One more key of this replica, for a later roster. The host has stored it.
     Key(PrivateKey),

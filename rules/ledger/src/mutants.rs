@@ -27,4 +27,6 @@ quorate_base::mutants! {
         "After a restart, a replica reports its newest block as the state of an earlier batch.";
     LEDGER_1312_VOTES_NAME_NO_LEDGER = 1312, "a vote of another ledger", "other-ledger",
         "The signed bytes of PBFT name neither the ledger nor the epoch.";
+    LEDGER_1313_BARRIER_NOT_ORDERED = 1313, "a replica that is behind and does not know it", "liars",
+        "A replica answers a barrier from its own state.";
 }

@@ -9,7 +9,10 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 /// The byte that stands for Ed25519.
-const ALGORITHM: u8 = 1;
+const ED25519_NOTE: u8 = 1;
+/// The byte that stands for the keys of witnesses, which sign a time too (`c2sp.org/tlog-cosignature`).
+const COSIGNATURE: u8 = 4;
+const PRIVATE: &str = "PRIVATE+KEY+";
 const MAX_NAME_BYTES: usize = 128;
 const MAX_NOTE_BYTES: usize = 256 << 10;
 const MAX_SIGNATURES: usize = 64;
@@ -31,14 +34,15 @@ pub(crate) fn check_name(name: &str) -> Result<()> {
 pub struct PublicKey {
     name: String,
     id: [u8; 4],
+    algorithm: u8,
     pub(crate) bytes: [u8; 32],
 }
 
 impl PublicKey {
-    fn new(name: &str, bytes: [u8; 32]) -> Result<PublicKey> {
+    fn new(name: &str, algorithm: u8, bytes: [u8; 32]) -> Result<PublicKey> {
         check_name(name)?;
-        let Hash([a, b, c, d, ..]) = Hash::of(&[name.as_bytes(), &[b'\n', ALGORITHM], &bytes]);
-        Ok(PublicKey { name: name.to_owned(), id: [a, b, c, d], bytes })
+        let Hash([a, b, c, d, ..]) = Hash::of(&[name.as_bytes(), &[b'\n', algorithm], &bytes]);
+        Ok(PublicKey { name: name.to_owned(), id: [a, b, c, d], algorithm, bytes })
     }
 
     /// The name of its owner.
@@ -47,14 +51,34 @@ impl PublicKey {
     }
 
     pub(crate) fn verifies(&self, bytes: &[u8], signature: &[u8]) -> bool {
-        UnparsedPublicKey::new(&ED25519, self.bytes).verify(bytes, signature).is_ok()
+        let key = UnparsedPublicKey::new(&ED25519, self.bytes);
+        match signature.split_first_chunk().filter(|_| self.algorithm == COSIGNATURE) {
+            None => key.verify(bytes, signature).is_ok(),
+            Some((time, signature)) => {
+                let head = format!("cosignature/v1\ntime {}\n", u64::from_be_bytes(*time));
+                key.verify(&[head.as_bytes(), bytes].concat(), signature).is_ok()
+            }
+        }
     }
+
+    /// `NAME+ID+KEY` with these bytes of a key.
+    fn text_with(&self, bytes: &[u8; 32]) -> String {
+        let key = BASE64_STANDARD.encode([&[self.algorithm][..], bytes].concat());
+        format!("{}+{:08x}+{key}", self.name, u32::from_be_bytes(self.id))
+    }
+}
+
+/// The name, the algorithm and the bytes in `NAME+ID+KEY`.
+fn parts_of(text: &str) -> Option<(&str, u8, [u8; 32])> {
+    let (name, rest) = text.split_once('+')?;
+    let bytes = BASE64_STANDARD.decode(rest.split_once('+')?.1).ok()?;
+    let algorithm = bytes.first().filter(|it| [ED25519_NOTE, COSIGNATURE].contains(it))?;
+    Some((name, *algorithm, bytes[1..].try_into().ok()?))
 }
 
 impl fmt::Display for PublicKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let key = BASE64_STANDARD.encode([&[ALGORITHM][..], &self.bytes].concat());
-        write!(f, "{}+{:08x}+{key}", self.name, u32::from_be_bytes(self.id))
+        f.write_str(&self.text_with(&self.bytes))
     }
 }
 
@@ -62,13 +86,11 @@ impl FromStr for PublicKey {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<PublicKey> {
-        let read = || {
-            let (name, rest) = text.split_once('+')?;
-            let bytes = BASE64_STANDARD.decode(rest.split_once('+')?.1).ok()?;
-            let key = PublicKey::new(name, bytes.get(1..)?.try_into().ok()?).ok()?;
-            (key.to_string() == text).then_some(key)
-        };
-        read().ok_or_else(|| {
+        if text.starts_with(PRIVATE) {
+            return Err(invalid!("a private key stands where a public key is expected"));
+        }
+        let key = parts_of(text).and_then(|(name, kind, it)| PublicKey::new(name, kind, it).ok());
+        key.filter(|key| key.to_string() == text).ok_or_else(|| {
             invalid!("{:?} is no public key of Ed25519 as NAME+ID+KEY", shortened(text))
         })
     }
@@ -76,7 +98,7 @@ impl FromStr for PublicKey {
 
 /// A key that signs.
 #[derive(Clone)]
-pub struct PrivateKey(Arc<(PublicKey, Ed25519KeyPair)>);
+pub struct PrivateKey(Arc<(PublicKey, Ed25519KeyPair, [u8; 32])>);
 
 impl PrivateKey {
     /// The key that follows from 32 secret, random bytes.
@@ -86,7 +108,12 @@ impl PrivateKey {
     pub fn new(name: &str, seed: &[u8; 32]) -> Result<PrivateKey> {
         let pair = Ed25519KeyPair::from_seed_unchecked(seed).expect("any 32 bytes are a seed");
         let bytes = pair.public_key().as_ref().try_into().expect("a public key has 32 bytes");
-        Ok(PrivateKey(Arc::new((PublicKey::new(name, bytes)?, pair))))
+        Ok(PrivateKey(Arc::new((PublicKey::new(name, ED25519_NOTE, bytes)?, pair, *seed))))
+    }
+
+    /// The text from which the key can be parsed: `PRIVATE+KEY+NAME+ID+SEED`, as in Go's package `note`.
+    pub fn secret(&self) -> String {
+        format!("{PRIVATE}{}", self.public().text_with(&self.0.2))
     }
 
     /// The key that checks its signatures.
@@ -96,6 +123,17 @@ impl PrivateKey {
 
     pub(crate) fn sign(&self, bytes: &[u8]) -> [u8; 64] {
         self.0.1.sign(bytes).as_ref().try_into().expect("a signature has 64 bytes")
+    }
+}
+
+impl FromStr for PrivateKey {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<PrivateKey> {
+        let parts = text.strip_prefix(PRIVATE).and_then(parts_of);
+        let key = parts.and_then(|(name, _, seed)| PrivateKey::new(name, &seed).ok());
+        key.filter(|key| key.secret() == text)
+            .ok_or_else(|| invalid!("this is no private key of Ed25519 as {PRIVATE}NAME+ID+SEED"))
     }
 }
 
@@ -134,6 +172,16 @@ impl Note {
             note.add(key.public(), &key.sign(note.text.as_bytes()));
         }
         note
+    }
+
+    /// What is signed.
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// Whether the note has a valid signature of this key.
+    pub fn is_signed_by(&self, key: &PublicKey) -> bool {
+        self.signatures_of(key).any(|it| key.verifies(self.text.as_bytes(), it))
     }
 
     pub(crate) fn add(&mut self, key: &PublicKey, signature: &[u8]) {

@@ -4,6 +4,9 @@
 //! quorate-ledger v1 founding
 //! name audit
 //! nonce HASH
+//! continues ORIGIN ...           only in a restored ledger, with the next two lines
+//! blocks NUMBER HASH
+//! entries NUMBER ROOT
 //! replica ID KEY                 one line for each replica
 //! quorate-ledger v1 handover     any number of signed notes like this one
 //! origin audit/HEX
@@ -141,45 +144,121 @@ impl Epoch {
         let mut rest = text.strip_prefix(HANDOVER)?;
         let (origin, number) =
             (field(&mut rest, "origin ")?, decimal(field(&mut rest, "epoch ")?)?);
-        let mut counted = |name| {
-            let (count, hash) = field(&mut rest, name)?.split_once(' ')?;
-            Some((decimal(count)?, hash.parse().ok()?))
-        };
-        let (blocks, (size, root)) = (counted("blocks ")?, counted("entries ")?);
+        let (blocks, (size, root)) =
+            (counted(&mut rest, "blocks ")?, counted(&mut rest, "entries ")?);
         let start = Checkpoint { origin: origin.to_owned(), size, root };
         Some(Epoch { number, roster: rest.parse().ok()?, start, blocks })
     }
 }
 
 /// Takes the next line from a text, if it begins with `name`.
-fn field<'a>(text: &mut &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn field<'a>(text: &mut &'a str, name: &str) -> Option<&'a str> {
     let value;
     (value, *text) = text.strip_prefix(name)?.split_once('\n')?;
     Some(value)
 }
 
+fn counted(text: &mut &str, name: &str) -> Option<(u64, Hash)> {
+    let (count, hash) = field(text, name)?.split_once(' ')?;
+    Some((decimal(count)?, hash.parse().ok()?))
+}
+
+/// How a ledger begins, without its founders.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Founding {
+    /// The first part of the origin.
+    pub name: String,
+    /// Random bytes, so that no other ledger has the same origin.
+    pub nonce: [u8; 32],
+    /// The origins of the ledgers from which this one was restored, the oldest first.
+    pub continues: Vec<String>,
+    /// The number of restored blocks and the hash of the last one; the number of their entries and the root.
+    pub(crate) past: [(u64, Hash); 2],
+}
+
+impl Founding {
+    /// The beginning of an empty ledger.
+    pub fn new(name: &str, nonce: [u8; 32]) -> Founding {
+        let past = [(0, Hash::default()), (0, tree::root_of(&[]))];
+        Founding { name: name.to_owned(), nonce, continues: Vec::new(), past }
+    }
+
+    /// A number for the data of the ledger at a replica. Equal origins have equal numbers, and a restored ledger has
+    /// its number before it has a nonce and founders.
+    pub fn number(&self) -> u64 {
+        let restored = self.continues.last().map(String::as_bytes);
+        let Hash(hash) = Hash::of(&[restored.unwrap_or(&self.nonce)]);
+        u64::from_be_bytes(*hash.first_chunk().expect("a hash is longer"))
+    }
+
+    /// Reads the beginning of a policy, and returns the text after it.
+    ///
+    /// # Errors
+    /// The text begins with something else.
+    pub fn read(text: &str) -> Result<(Founding, &str)> {
+        let read = || {
+            let mut rest = text.strip_prefix(FOUNDING)?;
+            let (name, nonce) = (field(&mut rest, "name ")?, field(&mut rest, "nonce ")?);
+            let mut founding = Founding::new(name, nonce.parse::<Hash>().ok()?.0);
+            if let Some(origins) = field(&mut rest, "continues ") {
+                founding.continues = origins.split(' ').map(str::to_owned).collect();
+                founding.past = [counted(&mut rest, "blocks ")?, counted(&mut rest, "entries ")?];
+            }
+            Some((founding, rest))
+        };
+        read().ok_or_else(|| {
+            invalid!("a policy begins with the line {FOUNDING:?}, a name and a nonce")
+        })
+    }
+}
+
+impl fmt::Display for Founding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Founding { name, nonce, continues, past: [(blocks, hash), (size, root)] } = self;
+        write!(f, "{FOUNDING}name {name}\nnonce {}\n", Hash(*nonce))?;
+        if continues.is_empty() {
+            return Ok(());
+        }
+        write!(
+            f,
+            "continues {}\nblocks {blocks} {hash}\nentries {size} {root}\n",
+            continues.join(" ")
+        )
+    }
+}
+
 /// All that a reader must know to check a ledger. Its origin vouches for all of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Policy {
-    founding: String,
+    founding: Founding,
     handovers: Vec<Note>,
     epochs: Vec<Epoch>,
 }
 
 impl Policy {
-    /// The policy of a new ledger. `nonce` must be random, so that no other ledger has its origin.
+    /// The policy of a new ledger.
     ///
     /// # Errors
     /// The name is not valid.
-    pub fn found(name: &str, nonce: [u8; 32], roster: Roster) -> Result<Policy> {
-        check_name(name)?;
-        let founding = format!("{FOUNDING}name {name}\nnonce {}\n{roster}", Hash(nonce));
-        let hash = Hash::of(&[founding.as_bytes()]);
+    pub fn found(founding: Founding, roster: Roster) -> Result<Policy> {
+        check_name(&founding.name)?;
+        let hash = Hash::of(&[format!("{founding}{roster}").as_bytes()]);
         let hex: String = hash.0[..16].iter().map(|byte| format!("{byte:02x}")).collect();
-        let start =
-            Checkpoint { origin: format!("{name}/{hex}"), size: 0, root: tree::root_of(&[]) };
-        let epochs = vec![Epoch { number: 0, roster, start, blocks: (0, hash) }];
+        let [blocks, (size, root)] = founding.past;
+        let start = Checkpoint { origin: format!("{}/{hex}", founding.name), size, root };
+        let epochs = vec![Epoch { number: 0, roster, start, blocks }];
         Ok(Policy { founding, handovers: Vec::new(), epochs })
+    }
+
+    /// How the ledger has begun.
+    pub fn founding(&self) -> &Founding {
+        &self.founding
+    }
+
+    /// Whether this ledger has this origin, or was restored from a ledger that had it.
+    pub fn had_origin(&self, origin: &str) -> bool {
+        origin == self.origin() || self.founding.continues.iter().any(|it| it == origin)
     }
 
     /// The first line of each checkpoint.
@@ -220,6 +299,17 @@ impl Policy {
         Ok(())
     }
 
+    /// Adds the epochs that another policy has after those of this one.
+    ///
+    /// # Errors
+    /// It is that of another ledger, or its handovers do not follow those of this one.
+    pub fn follow(&mut self, other: &Policy) -> Result<()> {
+        if other.origin() != self.origin() {
+            return Err(invalid!("the ledger is {}, not {}", other.origin(), self.origin()));
+        }
+        other.handovers.iter().skip(self.handovers.len()).try_for_each(|it| self.extend(it.clone()))
+    }
+
     /// The checkpoint in a note, if a quorum of an epoch that had this size has signed it.
     ///
     /// # Errors
@@ -242,7 +332,9 @@ impl Policy {
             epoch.start.size <= size && next.is_none_or(|next| size <= next.start.size)
         };
         let results = self.epochs.iter().filter(had_size).map(|epoch| epoch.roster.check(note));
-        results.reduce(Result::or).expect("the epochs cover all sizes").map(|()| checkpoint)
+        let first = self.epochs[0].start.size;
+        let early = Err(Error::Shorter { seen: first, offered: size });
+        results.fold(early, Result::or).map(|()| checkpoint)
     }
 
     /// Checks that the entry of a proof is in this ledger.
@@ -252,7 +344,7 @@ impl Policy {
     pub fn check_proof(&self, proof: &Proof) -> Result<Checkpoint> {
         let (checkpoint, index) = (self.check(&proof.checkpoint)?, proof.index);
         let (leaf, Checkpoint { size, root, .. }) = (Hash::leaf(&proof.entry), &checkpoint);
-        match tree::is_included(leaf, index, (*size, *root), &proof.hashes) {
+        match tree::are_included(&[leaf], index, (*size, *root), &proof.hashes) {
             true => Ok(checkpoint),
             false => Err(invalid!("the proof does not show that this is entry {index} of {size}")),
         }
@@ -281,7 +373,7 @@ impl Policy {
 
 impl fmt::Display for Policy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.founding)?;
+        write!(f, "{}{}", self.founding, self.epochs[0].roster)?;
         self.handovers.iter().try_for_each(|note| note.fmt(f))
     }
 }
@@ -291,14 +383,8 @@ impl FromStr for Policy {
 
     fn from_str(text: &str) -> Result<Policy> {
         let mut parts = text.split(HANDOVER);
-        let founding =
-            parts.next().and_then(|it| it.strip_prefix(FOUNDING)).and_then(|mut rest| {
-                Some((field(&mut rest, "name ")?, field(&mut rest, "nonce ")?, rest))
-            });
-        let (name, nonce, roster) = founding.ok_or_else(|| {
-            invalid!("a policy begins with the line {FOUNDING:?}, a name and a nonce")
-        })?;
-        let mut policy = Policy::found(name, nonce.parse::<Hash>()?.0, roster.parse()?)?;
+        let (founding, roster) = Founding::read(parts.next().unwrap_or_default())?;
+        let mut policy = Policy::found(founding, roster.parse()?)?;
         parts.try_for_each(|part| policy.extend(format!("{HANDOVER}{part}").parse()?))?;
         Ok(policy)
     }

@@ -1,4 +1,5 @@
-//! Checkpoints (`c2sp.org/tlog-checkpoint`), and proofs for one entry (`c2sp.org/tlog-proof`).
+//! Checkpoints (`c2sp.org/tlog-checkpoint`), and proofs: for one entry (`c2sp.org/tlog-proof`), and that a checkpoint
+//! contains an older one (`c2sp.org/tlog-witness`).
 
 use crate::error::{Error, Result, invalid, shortened};
 use crate::note::Note;
@@ -48,7 +49,6 @@ impl FromStr for Checkpoint {
 
 /// An entry with all that shows it to be in a ledger. [`Policy::check_proof`](crate::Policy::check_proof) checks it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Proof {
     /// The entry. The text of a proof has it in the line `extra`.
     pub entry: Bytes,
@@ -91,5 +91,37 @@ impl FromStr for Proof {
         let index = index.ok_or_else(|| invalid!("a proof must have a line `index NUMBER`"))?;
         let hashes = lines.map(str::parse).collect::<Result<_>>()?;
         Ok(Proof { entry: entry.into(), index, hashes, checkpoint: checkpoint.parse()? })
+    }
+}
+
+/// A signed checkpoint with the proof that it contains an older one. Its text is the request to a witness.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Growth {
+    /// The size of the older checkpoint.
+    pub old: u64,
+    /// The consistency proof of RFC 6962.
+    pub hashes: Vec<Hash>,
+    /// The newer checkpoint.
+    pub checkpoint: Note,
+}
+
+impl fmt::Display for Growth {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "old {}", self.old)?;
+        self.hashes.iter().try_for_each(|hash| writeln!(f, "{hash}"))?;
+        write!(f, "\n{}", self.checkpoint)
+    }
+}
+
+impl FromStr for Growth {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Growth> {
+        let (head, checkpoint) = text.split_once("\n\n").unwrap_or((text, ""));
+        let mut lines = head.split('\n');
+        let old = lines.next().and_then(|line| decimal(line.strip_prefix("old ")?));
+        let old = old.ok_or_else(|| invalid!("a proof of growth begins with a line `old SIZE`"))?;
+        let hashes = lines.map(str::parse).collect::<Result<_>>()?;
+        Ok(Growth { old, hashes, checkpoint: checkpoint.parse()? })
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! | key | value |
 //! |---|---|
-//! | `HEAD` | the number of applied blocks, the hash of the last one, and the number of entries |
+//! | `HEAD` | the number of applied blocks, the hash of the last one, and the number and the bytes of the entries |
 //! | `BLOCK` number | a block without its entries, and the number of entries of each operation |
 //! | `ENTRY` index | an entry |
 //! | `HASHES` level, number | up to 16 roots of subtrees with 16 ^ level leaves |
@@ -13,7 +13,7 @@
 //! Blocks and entries after the head are known to be in the ledger, and wait for those before them.
 
 use crate::block::{Block, Operation};
-use crate::error::{Error, Result, invalid};
+use crate::error::{Error, Result};
 use crate::note::Note;
 use crate::policy::{Policy, Roster};
 use crate::proof::{Checkpoint, Proof};
@@ -22,6 +22,7 @@ use crate::wire::{Wire, fields};
 use bytes::Bytes;
 use quorate_base::NodeId;
 use quorate_engine::{Engine, EngineRead};
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Range;
@@ -49,26 +50,28 @@ fn damaged(what: &str) -> Error {
 }
 
 /// The last applied block.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Head {
     pub blocks: u64,
     pub hash: Hash,
     pub size: u64,
+    pub bytes: u64,
 }
 
-fields!(Head: blocks, hash, size);
+fields!(Head: blocks, hash, size, bytes);
 
 /// Reads a ledger in a published view of its engine.
 pub struct Reader<'a, V> {
     view: &'a V,
     /// The records of hashes that were read.
     hashes: BTreeMap<(u32, u64), Vec<Hash>>,
+    checkpoint: OnceCell<Result<(Note, Checkpoint)>>,
 }
 
 impl<'a, V: EngineRead> Reader<'a, V> {
     /// A reader for one request.
     pub fn new(view: &'a V) -> Reader<'a, V> {
-        Reader { view, hashes: BTreeMap::new() }
+        Reader { view, hashes: BTreeMap::new(), checkpoint: OnceCell::new() }
     }
 
     fn get<T: Wire>(&self, key: &[u8]) -> Result<Option<T>> {
@@ -77,10 +80,7 @@ impl<'a, V: EngineRead> Reader<'a, V> {
     }
 
     /// The policy, once the replica has started.
-    ///
-    /// # Errors
-    /// The engine cannot be read.
-    pub fn policy(&self) -> Result<Option<Policy>> {
+    pub(crate) fn policy(&self) -> Result<Option<Policy>> {
         self.get(&[POLICY])
     }
 
@@ -88,11 +88,25 @@ impl<'a, V: EngineRead> Reader<'a, V> {
     ///
     /// # Errors
     /// There is none yet, or the engine cannot be read.
-    pub fn checkpoint(&self) -> Result<(Note, Checkpoint)> {
+    pub fn checkpoint(&self) -> Result<&(Note, Checkpoint)> {
         let unsigned = || Error::Unavailable("this replica has no signed checkpoint yet".into());
-        let note: Note = self.get(&[CHECKPOINT])?.ok_or_else(unsigned)?;
-        let checkpoint = note.text.parse()?;
-        Ok((note, checkpoint))
+        let read = || {
+            let note: Note = self.get(&[CHECKPOINT])?.ok_or_else(unsigned)?;
+            note.text.parse().map(|checkpoint| (note, checkpoint))
+        };
+        self.checkpoint.get_or_init(read).as_ref().map_err(Error::clone)
+    }
+
+    /// The number of applied entries, and their bytes. The newest checkpoint may have fewer.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn usage(&self) -> Result<(u64, u64)> {
+        self.head().map(|head| (head.size, head.bytes))
+    }
+
+    fn head(&self) -> Result<Head> {
+        Ok(self.get(&[HEAD])?.unwrap_or_default())
     }
 
     /// An entry, with the proof that the newest checkpoint has it.
@@ -100,38 +114,72 @@ impl<'a, V: EngineRead> Reader<'a, V> {
     /// # Errors
     /// That checkpoint has fewer entries, or the engine cannot be read.
     pub fn proof(&mut self, index: u64) -> Result<Proof> {
-        let (checkpoint, Checkpoint { size, .. }) = self.checkpoint()?;
-        let hashes = self.roots(tree::inclusion(index, size)?)?;
-        let entry = self.stored_entries(index..index + 1)?.remove(0);
-        Ok(Proof { entry, index, hashes, checkpoint })
+        let hashes = self.inclusion(index..index.saturating_add(1))?;
+        let entry = self.stored_entries(index..index + 1, usize::MAX)?.remove(0);
+        Ok(Proof { entry, index, hashes, checkpoint: self.checkpoint()?.0.clone() })
     }
 
-    /// The newest checkpoint, with the proof that it contains the ledger of `seen` entries.
+    /// The proof that the newest checkpoint has some entries, for [`tree::are_included`].
     ///
     /// # Errors
     /// That checkpoint has fewer entries, or the engine cannot be read.
-    pub fn growth(&mut self, seen: u64) -> Result<(Note, Vec<Hash>)> {
-        let (note, Checkpoint { size, .. }) = self.checkpoint()?;
-        Ok((note, self.roots(tree::consistency(seen, size)?)?))
+    pub fn inclusion(&mut self, indices: Range<u64>) -> Result<Vec<Hash>> {
+        self.roots(tree::inclusion(indices, self.checkpoint()?.1.size)?)
     }
 
-    /// Some entries of the newest checkpoint. The caller limits their number.
+    /// The proof that the ledger of `size` entries contains that of `old` entries, for [`tree::is_consistent`].
+    ///
+    /// # Errors
+    /// The newest checkpoint has fewer entries, or the engine cannot be read.
+    pub fn consistency(&mut self, old: u64, size: u64) -> Result<Vec<Hash>> {
+        self.check_size(size)?;
+        self.roots(tree::consistency(old, size)?)
+    }
+
+    fn check_size(&self, seen: u64) -> Result<()> {
+        let offered = self.checkpoint()?.1.size;
+        if offered < seen { Err(Error::Shorter { seen, offered }) } else { Ok(()) }
+    }
+
+    /// Some entries of the newest checkpoint. They end early when they have `most_bytes`.
     ///
     /// # Errors
     /// That checkpoint has fewer entries, or the engine cannot be read.
-    pub fn entries(&self, indices: Range<u64>) -> Result<Vec<Bytes>> {
-        match self.checkpoint()?.1.size {
-            size if size < indices.end => {
-                Err(invalid!("there are {size} entries, not {}", indices.end))
-            }
-            _ => self.stored_entries(indices),
+    pub fn entries(&self, indices: Range<u64>, most_bytes: usize) -> Result<Vec<Bytes>> {
+        self.check_size(indices.end)?;
+        self.stored_entries(indices, most_bytes)
+    }
+
+    fn stored_entries(&self, indices: Range<u64>, most_bytes: usize) -> Result<Vec<Bytes>> {
+        let (mut entries, mut bytes) = (Vec::new(), 0);
+        let [first, end] = [indices.start, indices.end].map(|at| key(ENTRY, &[at]));
+        // A range reads every table of the engine, and a single key only those that may have it.
+        let mut scan = (indices.clone().count() > 4).then(|| self.view.range(&first, Some(&end)));
+        for wanted in indices.map(|at| key(ENTRY, &[at])) {
+            let entry = match &mut scan {
+                _ if bytes >= most_bytes => break,
+                Some(scan) => scan.next().transpose()?.filter(|it| it.0 == wanted).map(|it| it.1),
+                None => self.view.get(&wanted)?,
+            };
+            bytes += entry.as_ref().map_or(0, Bytes::len);
+            entries.push(entry.ok_or_else(|| damaged("an entry"))?);
         }
+        Ok(entries)
     }
 
-    fn stored_entries(&self, indices: Range<u64>) -> Result<Vec<Bytes>> {
-        indices
-            .map(|at| self.view.get(&key(ENTRY, &[at]))?.ok_or_else(|| damaged("an entry")))
-            .collect()
+    /// The last blocks, the newest first, each with its hash and the number of its entries. They lack the entries.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn last_blocks(&self, count: usize) -> Result<Vec<(Block, Hash, u64)>> {
+        let Head { blocks, mut hash, .. } = self.head()?;
+        let read = |number| {
+            let stored = self.get::<(Block, Vec<u64>)>(&key(BLOCK, &[number]))?;
+            let (block, counts) = stored.ok_or_else(|| damaged("a block"))?;
+            let own = std::mem::replace(&mut hash, block.previous);
+            Ok((block, own, counts.iter().sum()))
+        };
+        (1..=blocks).rev().take(count).map(read).collect()
     }
 
     /// The block with this number; the first is 1.
@@ -144,7 +192,7 @@ impl<'a, V: EngineRead> Reader<'a, V> {
         let mut next = block.first;
         for (operation, count) in block.operations.iter_mut().zip(counts) {
             if let Operation::Append { entries, .. } = operation {
-                *entries = self.stored_entries(next..next + count)?;
+                *entries = self.stored_entries(next..next + count, usize::MAX)?;
             }
             next += count;
         }
@@ -187,7 +235,19 @@ impl<'a, V: EngineRead> Reader<'a, V> {
         self.get(&[&[DONE][..], &id.0].concat())
     }
 
-    pub(crate) fn approved(&self, epoch: u64, replica: NodeId) -> Result<Option<Roster>> {
+    /// Whether an applied block has this append.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn has(&self, append: &Operation) -> Result<bool> {
+        Ok(self.index_of(&append.id(NodeId(0)))?.is_some())
+    }
+
+    /// The roster that a replica wants after an epoch.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    pub fn approved(&self, epoch: u64, replica: NodeId) -> Result<Option<Roster>> {
         self.get(&key(APPROVED, &[epoch, replica.0]))
     }
 }
@@ -205,10 +265,9 @@ pub(crate) struct Store<E: Engine> {
 }
 
 impl<E: Engine> Store<E> {
-    /// `founding` is the hash before the first block.
-    pub fn open(mut engine: E, founding: Hash) -> Result<Store<E>> {
+    pub fn open(mut engine: E) -> Result<Store<E>> {
         let mut reader = Reader::new(&engine);
-        let head = reader.get(&[HEAD])?.unwrap_or(Head { blocks: 0, hash: founding, size: 0 });
+        let head = reader.head()?;
         let edge = reader.edge(0..head.size)?;
         // The edge has read all records that are not full.
         let (mark, open) = (reader.get(&[MARK])?.unwrap_or(0), reader.hashes);
@@ -220,6 +279,8 @@ impl<E: Engine> Store<E> {
             self.mark += 1;
             self.engine.put(&[MARK], &self.mark.encoded());
             self.view = self.engine.publish(self.mark)?;
+        } else if let Some(view) = self.engine.refresh() {
+            self.view = view;
         }
         Ok(())
     }
@@ -261,7 +322,7 @@ impl<E: Engine> Store<E> {
 
     /// Makes a stored block the head.
     pub fn apply(&mut self, block: &Block) -> Result<()> {
-        let Head { blocks, hash, size } = self.head;
+        let Head { blocks, hash, size, mut bytes } = self.head;
         if (block.number, block.previous, block.first) != (blocks + 1, hash, size) {
             return Err(Error::Damaged(format!("block {blocks} differs from that of a quorum")));
         }
@@ -274,6 +335,7 @@ impl<E: Engine> Store<E> {
             }
             for entry in operation.entries() {
                 let index = self.edge.size;
+                bytes += entry.len() as u64;
                 self.edge.push(Hash::leaf(entry), |height, hash| {
                     if height.is_multiple_of(HEIGHT) {
                         let place = (height / HEIGHT, (index >> height) / WIDTH);
@@ -294,7 +356,7 @@ impl<E: Engine> Store<E> {
                 self.open.insert((level, number), hashes);
             }
         }
-        self.head = Head { blocks: block.number, hash: block.hash(), size: self.edge.size };
+        self.head = Head { blocks: block.number, hash: block.hash(), size: self.edge.size, bytes };
         self.set(&[HEAD], &self.head.encoded());
         Ok(())
     }

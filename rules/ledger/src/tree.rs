@@ -13,7 +13,8 @@ use std::str::FromStr;
 pub struct Hash(pub [u8; 32]);
 
 impl Hash {
-    pub(crate) fn of(parts: &[&[u8]]) -> Hash {
+    /// The hash of these bytes, one part after the other.
+    pub fn of(parts: &[&[u8]]) -> Hash {
         let mut context = Context::new(&SHA256);
         parts.iter().for_each(|part| context.update(part));
         Hash(context.finish().as_ref().try_into().expect("SHA-256 has 32 bytes"))
@@ -70,48 +71,73 @@ fn middle(leaves: &Range<u64>) -> u64 {
     leaves.start + (1 << (leaves.end - leaves.start - 1).ilog2())
 }
 
-/// The subtrees beside the way from the root towards a leaf, the lowest first, and the subtree at which the way ends.
-/// It ends at the leaf, or earlier at a subtree whose last leaf it is.
-fn way(leaf: u64, size: u64, ends_early: bool) -> (Vec<Range<u64>>, Range<u64>) {
-    let (mut beside, mut here) = (Vec::new(), 0..size);
-    while here.end != leaf + 1 || !ends_early && here.start != leaf {
-        let (left, right) = (here.start..middle(&here), middle(&here)..here.end);
-        let (taken, other) = if leaf < left.end { (left, right) } else { (right, left) };
-        beside.push(other);
-        here = taken;
-    }
-    beside.reverse();
-    (beside, here)
+fn halves(leaves: &Range<u64>) -> [Range<u64>; 2] {
+    [leaves.start..middle(leaves), middle(leaves)..leaves.end]
 }
 
-/// The subtrees whose hashes prove that an entry is in a tree.
-pub(crate) fn inclusion(index: u64, size: u64) -> Result<Vec<Range<u64>>> {
-    if index >= size {
+/// Adds the greatest subtrees of `here` that have none of these entries, the lowest first.
+fn beside(here: Range<u64>, entries: &Range<u64>, found: &mut Vec<Range<u64>>) {
+    if here.start < entries.start || entries.end < here.end {
+        let is_apart = |half: &Range<u64>| half.end <= entries.start || entries.end <= half.start;
+        for half in halves(&here).into_iter().filter(|half| !is_apart(half)) {
+            beside(half, entries, found);
+        }
+        found.extend(halves(&here).into_iter().filter(is_apart));
+    }
+}
+
+/// The subtrees whose hashes prove that some entries are in a tree. For one entry that is the audit path of RFC 6962.
+pub(crate) fn inclusion(entries: Range<u64>, size: u64) -> Result<Vec<Range<u64>>> {
+    if entries.end > size || entries.is_empty() {
+        let index = entries.start.max(size);
         return Err(invalid!("there is no entry {index} among {size} entries; the first is 0"));
     }
-    Ok(way(index, size, false).0)
+    let mut found = Vec::new();
+    beside(0..size, &entries, &mut found);
+    Ok(found)
 }
 
 /// The subtrees whose hashes prove that a tree begins with a smaller one.
 pub(crate) fn consistency(old: u64, size: u64) -> Result<Vec<Range<u64>>> {
     if old > size {
         return Err(Error::Shorter { seen: old, offered: size });
-    } else if old == 0 {
-        return Ok(Vec::new());
     }
-    let (beside, last) = way(old - 1, size, true);
+    let (mut found, mut here) = (Vec::new(), 0..size);
+    while old > 0 && here.end != old {
+        let [left, right] = halves(&here);
+        let (taken, other) = if old <= left.end { (left, right) } else { (right, left) };
+        found.push(other);
+        here = taken;
+    }
     // The reader has the root of the old tree.
-    Ok([last].into_iter().filter(|it| it.start > 0).chain(beside).collect())
+    found.extend(Some(here).filter(|it| it.start > 0));
+    found.reverse();
+    Ok(found)
 }
 
-/// Whether `proof` shows that a leaf has this index in the tree with this size and root.
-pub fn is_included(leaf: Hash, index: u64, (size, root): (u64, Hash), proof: &[Hash]) -> bool {
-    let Ok(beside) = inclusion(index, size) else { return false };
-    let join = |below, (leaves, hash): (&Range<u64>, &Hash)| match leaves.start > index {
-        true => Hash::node(&below, hash),
-        false => Hash::node(hash, &below),
-    };
-    beside.len() == proof.len() && beside.iter().zip(proof).fold(leaf, join) == root
+/// Whether `proof` shows that the tree with this size and root has these leaves from the index `first` on.
+pub fn are_included(
+    leaves: &[Hash],
+    first: u64,
+    (size, root): (u64, Hash),
+    proof: &[Hash],
+) -> bool {
+    fn join(here: Range<u64>, known: &[(Range<u64>, &Hash)], first: u64, leaves: &[Hash]) -> Hash {
+        let inside =
+            here.start.checked_sub(first).map(|at| at as usize..(here.end - first) as usize);
+        match (known.iter().find(|it| it.0 == here), inside.and_then(|it| leaves.get(it))) {
+            (Some((_, hash)), _) => **hash,
+            (None, Some(leaves)) => root_of(leaves),
+            (None, None) => {
+                let [left, right] = halves(&here).map(|half| join(half, known, first, leaves));
+                Hash::node(&left, &right)
+            }
+        }
+    }
+    let end = first.checked_add(leaves.len() as u64);
+    let Some(Ok(subtrees)) = end.map(|end| inclusion(first..end, size)) else { return false };
+    subtrees.len() == proof.len()
+        && join(0..size, &Vec::from_iter(subtrees.into_iter().zip(proof)), first, leaves) == root
 }
 
 /// Whether `proof` shows that the tree `new` begins with the tree `old`. Each is a size and a root.
@@ -136,7 +162,7 @@ pub fn is_consistent(old: (u64, Hash), new: (u64, Hash), proof: &[Hash]) -> bool
 }
 
 /// The right edge of a tree, which is enough to add leaves and to compute the root.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct Edge {
     pub size: u64,
     /// The roots of the complete subtrees, the greatest first.

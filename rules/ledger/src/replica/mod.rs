@@ -1,7 +1,7 @@
 //! One replica: its state, its start, and the distribution of inputs.
 
 mod catch_up;
-mod order;
+pub(crate) mod order;
 mod signatures;
 mod waiting;
 
@@ -16,7 +16,7 @@ use quorate_base::{Input, Instant, NodeId, Out, Protocol, Ticket, mutant};
 use quorate_engine::Engine;
 use quorate_pbft as pbft;
 use signatures::Signatures;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use waiting::Waiting;
 
@@ -25,8 +25,8 @@ const RESEND: Duration = Duration::from_millis(200);
 
 /// A replica of a ledger. See the crate's documentation.
 ///
-/// Each turn [publishes](Replica::published) the ledger. Once the engine has synced that mark, [`Replica::journal`] of
-/// the same moment may replace all writes up to it.
+/// Each turn [publishes](Replica::published) the ledger. Once the engine has synced the mark of a turn with a
+/// [summary](Write::Summary), the host may drop all writes before that summary.
 pub struct Replica<E: Engine> {
     id: NodeId,
     keys: Vec<PrivateKey>,
@@ -43,6 +43,10 @@ pub struct Replica<E: Engine> {
     unbegun: Option<Vec<pbft::Write>>,
     /// When each peer has last had an answer to a status of PBFT.
     helped: BTreeMap<NodeId, Instant>,
+    /// The peers that have had blocks in this turn.
+    served: BTreeSet<NodeId>,
+    /// The host has asked for a sync in this turn.
+    syncs: bool,
     durable: Ticket,
     resend_at: Instant,
     stopped: Option<Error>,
@@ -61,36 +65,33 @@ impl<E: Engine> Replica<E> {
         engine: E,
         journal: &[Write],
     ) -> Result<Replica<E>> {
-        let mut store = Store::open(engine, policy.epochs()[0].blocks.1)?;
-        let mut policies = Vec::from_iter(store.reader().policy()?);
+        let mut store = Store::open(engine)?;
+        let (mut policies, mut writes, mut epoch) =
+            (Vec::from_iter(store.reader().policy()?), Vec::new(), 0);
+        let (head, founders) = (store.head, &policy.epochs()[0]);
+        if policies.is_empty() && head.blocks > 0 && (head.blocks, head.hash) != founders.blocks {
+            return Err(invalid!("{} does not continue the restored entries", policy.origin()));
+        }
         for write in journal {
             match write {
                 Write::Block(block) if block.number > store.head.blocks => store.put(block),
-                Write::Policy(policy) => policies.push(policy.clone()),
-                Write::Block(_) | Write::Order { .. } => {}
+                Write::Block(_) => {}
+                Write::Order(write) => writes.push(write.clone()),
+                Write::Summary { policy, writes: all } => {
+                    policies.push(policy.clone());
+                    (writes, epoch) = (all.clone(), policy.epoch().number);
+                }
             }
         }
-        for stored in policies {
-            if stored.origin() != policy.origin() {
-                return Err(invalid!(
-                    "the data is of {}, not of {}",
-                    stored.origin(),
-                    policy.origin()
-                ));
-            }
-            policy = std::cmp::max_by_key(policy, stored, |it| it.epoch().number);
-        }
+        policies.iter().try_for_each(|stored| policy.follow(stored))?;
         while let Some(block) = store.reader().block(store.head.blocks + 1)? {
             store.apply(&block)?;
         }
-        let writes = journal.iter().filter_map(|write| match write {
-            Write::Order { epoch, write } if *epoch == policy.epoch().number => Some(write.clone()),
-            _ => None,
-        });
+        writes.retain(|_| epoch == policy.epoch().number);
         Ok(Replica {
             id,
             keys,
-            unbegun: Some(writes.collect()),
+            unbegun: Some(writes),
             policy,
             store,
             order: None,
@@ -99,6 +100,8 @@ impl<E: Engine> Replica<E> {
             signatures: Signatures::default(),
             waiting: Waiting::default(),
             helped: BTreeMap::new(),
+            served: BTreeSet::new(),
+            syncs: false,
             durable: Ticket(0),
             resend_at: Instant(0),
             stopped: None,
@@ -125,12 +128,15 @@ impl<E: Engine> Replica<E> {
         self.order.as_ref().map(|order| (order.pbft.view(), order.pbft.primary()))
     }
 
-    /// The writes that this replica needs beside the present state of its engine.
-    pub fn journal(&self) -> Vec<Write> {
-        let (epoch, running) = (self.policy.epoch().number, self.order.as_ref());
-        let writes = self.unbegun.clone().or_else(|| running.map(|order| order.pbft.journal()));
-        let writes = writes.into_iter().flatten().map(|write| Write::Order { epoch, write });
-        [Write::Policy(self.policy.clone())].into_iter().chain(writes).collect()
+    /// True while the roster has a key for this replica that it was not given. It then waits for [`Request::Key`].
+    pub fn lacks_key(&self) -> bool {
+        self.policy.epoch().roster.keys().contains_key(&self.id) && self.key().is_none()
+    }
+
+    fn summarize(&self, out: &mut Out<Self>) {
+        let running = || self.order.as_ref().map(|order| order.pbft.journal());
+        let writes = self.unbegun.clone().or_else(running).unwrap_or_default();
+        out.write(Write::Summary { policy: self.policy.clone(), writes });
     }
 
     /// The key that the roster has for this replica.
@@ -155,20 +161,20 @@ impl<E: Engine> Replica<E> {
 
     /// Begins the newest epoch of the policy, unless it has begun.
     fn begin(&mut self, now: Instant, out: &mut Out<Self>) -> Result<()> {
-        let Some(writes) = self.unbegun.take() else { return Ok(()) };
-        let is_named = self.policy.epoch().roster.keys().contains_key(&self.id);
-        if is_named && self.key().is_none() {
-            self.unbegun = Some(writes);
-            return Err(Error::Damaged(
-                "this replica lacks the key that the roster has for it".into(),
-            ));
+        if self.unbegun.is_none() {
+            return Ok(());
         }
-        out.write(Write::Policy(self.policy.clone()));
+        (self.order, self.catch_up) = (None, None);
+        (self.successor, self.signatures) = (None, Signatures::default());
+        if self.lacks_key() {
+            self.waiting.abandon(out);
+            return Ok(());
+        }
+        self.summarize(out);
         self.store.put_policy(&self.policy);
-        let epoch = self.policy.epoch();
+        let (epoch, writes) = (self.policy.epoch(), self.unbegun.take().unwrap_or_default());
         self.order = self.key().map(|key| Order::new(self.id, key.clone(), epoch, &writes, now));
-        (self.successor, self.signatures, self.catch_up) = (None, Signatures::default(), None);
-        if is_named {
+        if self.order.is_some() {
             self.reach(epoch.blocks)?;
         } else {
             self.waiting.abandon(out);
@@ -200,7 +206,10 @@ impl<E: Engine> Replica<E> {
             Message::Order { .. } => {}
             Message::Signed(note) => self.collect(&note),
             Message::Status { epoch, signed } => self.help(from, epoch, signed, out)?,
-            Message::Fetch { first, last } => self.send_blocks(from, first..=last, out)?,
+            Message::Fetch { first, last } if self.served.insert(from) => {
+                self.send_blocks(from, first..=last, out)?;
+            }
+            Message::Fetch { .. } => {}
             Message::Blocks(blocks) => self.receive_blocks(from, blocks, out),
         }
         Ok(())
@@ -214,8 +223,9 @@ impl<E: Engine> Replica<E> {
                 self.admit(token, operation, out)?
             }
             Input::Request(Request::Forget { token }) => self.waiting.forget(token),
+            Input::Request(Request::Key(key)) if self.keys.contains(&key) => {}
             Input::Request(Request::Key(key)) => self.keys.push(key),
-            Input::Request(Request::Sync) => self.store.engine.request_sync(),
+            Input::Request(Request::Sync) => self.syncs = true,
             Input::Durable(ticket) => {
                 self.count_own(ticket);
                 self.step_order(Some(Input::Durable(ticket)), now, out);
@@ -244,7 +254,13 @@ impl<E: Engine> Replica<E> {
         }
         self.accept_signed(out)?;
         self.begin(now, out)?;
-        self.store.publish()
+        self.served.clear();
+        self.store.publish()?;
+        if std::mem::take(&mut self.syncs) {
+            self.summarize(out);
+            self.store.engine.request_sync();
+        }
+        Ok(())
     }
 
     fn run(

@@ -24,11 +24,19 @@ const TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The keys of one epoch. Each replica is also the client with its number.
 #[derive(Clone, Debug)]
-pub(super) struct EpochKeys {
+pub(crate) struct EpochKeys {
     own: PrivateKey,
     roster: Roster,
     /// What stands before all signed bytes. Its first byte is in no note.
     prefix: Vec<u8>,
+}
+
+impl EpochKeys {
+    pub fn new(own: PrivateKey, epoch: &Epoch) -> EpochKeys {
+        let mut prefix = format!("\0{}\n{}\n", epoch.start.origin, epoch.number).into_bytes();
+        prefix.truncate(if mutant!(LEDGER_1312_VOTES_NAME_NO_LEDGER) { 1 } else { usize::MAX });
+        EpochKeys { own, roster: epoch.roster.clone(), prefix }
+    }
 }
 
 impl pbft::Keys for EpochKeys {
@@ -65,19 +73,16 @@ impl Order {
         writes: &[pbft::Write],
         now: Instant,
     ) -> Order {
-        let (roster, nodes) =
-            (epoch.roster.clone(), Vec::from_iter(epoch.roster.keys().keys().copied()));
+        let nodes = Vec::from_iter(epoch.roster.keys().keys().copied());
         let members =
-            Members::new(id, &nodes, roster.faults()).expect("the roster has this replica");
+            Members::new(id, &nodes, epoch.roster.faults()).expect("the roster has this replica");
         let config = pbft::Config {
             members,
             checkpoint_every: CHECKPOINT_EVERY,
             timeout: TIMEOUT,
             resend: RESEND,
         };
-        let mut prefix = format!("\0{}\n{}\n", epoch.start.origin, epoch.number).into_bytes();
-        prefix.truncate(if mutant!(LEDGER_1312_VOTES_NAME_NO_LEDGER) { 1 } else { usize::MAX });
-        let keys = EpochKeys { own, roster, prefix };
+        let keys = EpochKeys::new(own, epoch);
         let pbft = Pbft::new(config, keys.clone(), writes, now).expect("the settings are valid");
         Order { pbft, keys, events: VecDeque::new(), paused: Duration::ZERO, last_turn: now }
     }
@@ -132,7 +137,7 @@ impl<E: Engine> Replica<E> {
         out.absorb(
             &mut inner,
             |message| Message::Order { epoch, message },
-            |write| Write::Order { epoch, write },
+            Write::Order,
             |event, _| order.events.push_back(event),
         );
     }
@@ -186,6 +191,10 @@ impl<E: Engine> Replica<E> {
             (NodeId(request.client), BTreeSet::new(), Vec::new());
         for operation in Vec::<Operation>::decoded(&request.operation.into()).unwrap_or_default() {
             let id = operation.id(replica);
+            if let Operation::Barrier { .. } = operation {
+                self.waiting.passed.extend(Some(id).filter(|_| replica == self.id));
+                continue;
+            }
             let is_new = ids.insert(id) && self.store.reader().index_of(&id)?.is_none();
             if operation.check().is_ok() && (is_new || mutant!(LEDGER_1304_APPENDED_TWICE)) {
                 operations.push(operation);

@@ -172,7 +172,7 @@ impl<E: Engine> Replica<E> {
             // The peers that this replica knows may be gone.
             out.send(to, self.status());
         } else if signed < self.signatures.signed {
-            out.send(to, Message::Signed(self.store.reader().checkpoint()?.0));
+            out.send(to, Message::Signed(self.store.reader().checkpoint()?.0.clone()));
         }
         Ok(())
     }

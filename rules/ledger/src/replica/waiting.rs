@@ -7,10 +7,10 @@ use crate::error::{Error, Result};
 use crate::message::Event;
 use crate::tree::Hash;
 use crate::wire::Wire as _;
-use quorate_base::{Input, Instant, Out};
+use quorate_base::{Input, Instant, Out, mutant};
 use quorate_engine::Engine;
 use quorate_pbft::{self as pbft, ClientRequest, Keys as _};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// The most bytes of operations that wait for their place in the order.
 const WAITING_BYTES: usize = 16 << 20;
@@ -24,6 +24,8 @@ pub(super) struct Waiting {
     pub submitted: Option<(u64, usize)>,
     /// The token and the index of each operation that waits for a checkpoint, and the size that it needs.
     unsigned: Vec<(u64, u64, u64)>,
+    /// The barriers of this replica that were executed since its last request.
+    pub passed: BTreeSet<Hash>,
 }
 
 impl Waiting {
@@ -76,9 +78,13 @@ impl<E: Engine> Replica<E> {
         Ok(())
     }
 
-    /// Whether a block has the operation. It then waits for its checkpoint.
+    /// Whether the operation was executed. It then waits for its checkpoint.
     fn is_ordered(&mut self, token: u64, id: &Hash, operation: &Operation) -> Result<bool> {
-        let Some(index) = self.store.reader().index_of(id)? else { return Ok(false) };
+        let is_barrier = matches!(operation, Operation::Barrier { .. });
+        let has_passed =
+            self.waiting.passed.contains(id) || mutant!(LEDGER_1313_BARRIER_NOT_ORDERED);
+        let passed = (is_barrier && has_passed).then_some(self.store.head.size);
+        let Some(index) = passed.or(self.store.reader().index_of(id)?) else { return Ok(false) };
         self.waiting.unsigned.push((token, index, index + operation.entries().len() as u64));
         Ok(true)
     }
@@ -103,6 +109,7 @@ impl<E: Engine> Replica<E> {
                 false => self.waiting.unordered.push_front((token, id, operation)),
             }
         }
+        self.waiting.passed.clear();
         let mut bytes = 0;
         let operations = self.waiting.unordered.iter().map(|it| &it.2).take_while(|operation| {
             bytes += operation.bytes();

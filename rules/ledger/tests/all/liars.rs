@@ -3,48 +3,16 @@
 use crate::world::{World, append};
 use crate::{founded, holds, key, roster};
 use quorate_base::{Dice, Input, NodeId};
+use quorate_ledger::liar::Liar;
 use quorate_ledger::{
-    Checkpoint, Error, Event, MAX_APPEND_BYTES, MAX_ENTRY_BYTES, Message, Note, Operation, Reader,
-    Roster,
+    Checkpoint, Error, Event, MAX_APPEND_BYTES, MAX_ENTRY_BYTES, Message, Operation, Reader, Roster,
 };
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// What a liar sends instead of a message.
-fn lie(
-    from: u64,
-    message: Message,
-    earlier: &mut Vec<Vec<u8>>,
-    dice: &mut Dice,
-) -> Option<Vec<u8>> {
-    let mut bytes = match message {
-        Message::Blocks(mut blocks) => {
-            blocks[0].operations = vec![append(0, ["forged"])];
-            return Some(Message::Blocks(blocks).encode());
-        }
-        // The same signer, for another root; or a signature of another text.
-        Message::Signed(note) => {
-            let (note, other) = (note.to_string(), "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=");
-            let (text, lines) = (note.split("\n\n").next()?, Vec::from_iter(note.lines()));
-            let forged =
-                Note::signed(format!("{}\n{}\n{other}\n", lines[0], lines[1]), [&key(from)]);
-            let misplaced = format!("{text}\n\n{}\n", forged.to_string().lines().last()?);
-            Message::Signed(if dice.chance(500_000) { forged } else { misplaced.parse().ok()? })
-                .encode()
-        }
-        message => message.encode(),
-    };
-    earlier.push(bytes.clone());
-    let at = dice.below(bytes.len() as u64) as usize;
-    match dice.below(8) {
-        0 => return None,
-        1 => bytes[at] ^= 1 << dice.below(8),
-        2 => bytes.clone_from(&earlier[dice.below(earlier.len() as u64) as usize]),
-        _ => {}
-    }
-    Some(bytes)
-}
+/// The token of a barrier is this plus the size that it must reach.
+const BARRIERS: u64 = 1 << 32;
 
 /// The clients of a ledger, and what they have seen.
 struct Story {
@@ -64,11 +32,12 @@ impl Story {
         // The first replica is the first primary.
         let first = 1 + world.dice.below(2);
         let (liars, kind) = (Vec::from_iter(first..first + (replicas - 1) / 3), seed % 4);
-        let (lying, mut earlier) = (if kind == 0 { Vec::new() } else { liars }, Vec::new());
-        let liars = lying.clone();
-        world.tamper = Box::new(move |from, message, dice| match kind {
-            1 if lying.contains(&from) => None,
-            2 if lying.contains(&from) => lie(from, message, &mut earlier, dice),
+        let liars = if kind == 0 { Vec::new() } else { liars };
+        let liar = |id: &u64| (*id, Liar::new(NodeId(*id), Dice::new(seed)));
+        let mut lying = BTreeMap::from_iter(liars.iter().map(liar));
+        world.tamper = Box::new(move |from, message, (policy, to)| match lying.get_mut(&from) {
+            Some(_) if kind == 1 => None,
+            Some(liar) if kind == 2 => liar.lie(policy, &key(from), NodeId(to), message),
             _ => Some(message.encode()),
         });
         for liar in liars.iter().filter(|_| kind == 3) {
@@ -120,8 +89,13 @@ impl Story {
         for (process, event) in std::mem::take(&mut self.world.events) {
             match event {
                 _ if !self.is_honest(process) => {}
-                Event::Done { token, index } if token < u64::MAX => {
+                Event::Done { token, index } if token < BARRIERS => {
                     self.check_append(process, token, index)?
+                }
+                Event::Done { token, index } if token < u64::MAX => {
+                    holds(index >= token - BARRIERS, || {
+                        format!("a barrier ends at {index} entries")
+                    })?
                 }
                 Event::Stopped(why) => return Err(format!("an honest replica stops: {why}")),
                 _ => {}
@@ -144,10 +118,10 @@ impl Story {
         let is_wanted =
             policy.epoch().number == 0 || Some(&policy.epoch().roster) == self.next_roster.as_ref();
         holds(is_wanted, || "the roster is one that no quorum has approved".into())?;
-        let mut reader = self.world.reader(process);
-        let shown = reader.checkpoint().ok().filter(|_| self.is_honest(process));
-        if shown.is_some_and(|(_, it)| it.size >= self.newest.size && it != self.newest) {
-            let (note, proof) = reader.growth(self.newest.size).map_err(|it| it.to_string())?;
+        let shown = self.world.checkpoint(process).filter(|_| self.is_honest(process));
+        if shown.is_some_and(|it| it.size >= self.newest.size && it != self.newest) {
+            let grown = self.world.growth(process, self.newest.size);
+            let (note, proof) = grown.map_err(|it| it.to_string())?;
             self.newest =
                 policy.check_growth(&self.newest, &note, &proof).map_err(|it| it.to_string())?;
         }
@@ -177,7 +151,7 @@ impl Story {
             && self.newest.size == 2 * self.appends.len() as u64
             && keepers.all(|process| {
                 self.world.replica(process).policy().epoch().roster == *roster
-                    && self.world.reader(process).checkpoint().is_ok_and(|it| it.1 == self.newest)
+                    && self.world.checkpoint(process).as_ref() == Some(&self.newest)
             })
     }
 }
@@ -187,6 +161,8 @@ pub fn liars(seed: u64) -> Result<(), String> {
     for token in 0..40 {
         story.appends.push((append(token as u64, [0, 1].map(|it| format!("{token}/{it}"))), None));
         (0..=token % 2).for_each(|_| story.send(token));
+        let (process, nonce) = (story.any_process(), [token as u8; 16]);
+        story.world.perform(process, BARRIERS + story.newest.size, Operation::Barrier { nonce });
         if token % 10 == 9 {
             story.approve();
         }
@@ -267,7 +243,7 @@ fn a_replica_that_was_away_fetches_many_pages_and_then_votes() {
     world.perform(3, 99, append(99, ["last"]));
     world.pass(100);
     assert_eq!(world.events.last(), Some(&(3, Event::Done { token: 99, index: 48 })));
-    assert_eq!(world.reader(3).entries(3..4).unwrap(), [vec![1; MAX_ENTRY_BYTES]]);
+    assert_eq!(world.reader(3).entries(3..4, 1).unwrap(), [vec![1; MAX_ENTRY_BYTES]]);
 }
 
 #[test]
@@ -291,4 +267,20 @@ fn refusals_name_their_limits() {
     assert_eq!(Vec::from_iter(refusals.values()), [&62, &63], "{refusals:?}");
     let early = Reader::new(world.replica(4).published().0).proof(0);
     assert!(matches!(early, Err(Error::Unavailable(_) | Error::Invalid(_))), "{early:?}");
+}
+
+#[test]
+fn a_replica_waits_for_its_new_key() {
+    let mut world = World::new(founded("audit", 4), 4, 1);
+    let next = roster([(1, 1), (2, 2), (3, 3), (4, 200)]);
+    (0..3).for_each(|it| {
+        world.perform(it, 0, Operation::Approve { nonce: [0; 16], roster: next.clone() })
+    });
+    world.pass(500);
+    assert!(world.replica(3).lacks_key() && world.replica(3).view().is_none());
+    world.feed(3, Input::Request(quorate_ledger::Request::Key(key(200))));
+    world.cut = Some(2);
+    world.perform(3, 7, append(7, ["entry"]));
+    world.pass(500);
+    assert_eq!(world.events.last(), Some(&(3, Event::Done { token: 7, index: 0 })));
 }

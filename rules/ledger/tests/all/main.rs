@@ -5,7 +5,7 @@ mod liars;
 mod world;
 
 use quorate_base::NodeId;
-use quorate_ledger::{Policy, PrivateKey, Roster};
+use quorate_ledger::{Founding, Policy, PrivateKey, Roster};
 
 type Law = fn(u64) -> Result<(), String>;
 
@@ -49,7 +49,7 @@ fn roster(replicas: impl IntoIterator<Item = (u64, u64)>) -> Roster {
 }
 
 fn founded(name: &str, replicas: u64) -> Policy {
-    Policy::found(name, [7; 32], roster((1..=replicas).map(|id| (id, id)))).unwrap()
+    Policy::found(Founding::new(name, [7; 32]), roster((1..=replicas).map(|id| (id, id)))).unwrap()
 }
 
 fn holds(is_true: bool, otherwise: impl FnOnce() -> String) -> Result<(), String> {

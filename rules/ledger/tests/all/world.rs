@@ -2,13 +2,16 @@
 
 use bytes::Bytes;
 use quorate_base::{Dice, Input, Instant, NodeId, Ticket, Turn};
-use quorate_engine::{Engine as _, MemEngine, MemView};
-use quorate_ledger::{Event, Message, Operation, Policy, Reader, Replica, Request, Write};
+use quorate_engine::{MemEngine, MemView};
+use quorate_ledger::tree::Hash;
+use quorate_ledger::{
+    Checkpoint, Error, Event, Message, Note, Operation, Policy, Reader, Replica, Request, Write,
+};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 type Ledger = Replica<MemEngine>;
-type Tamper = dyn FnMut(u64, Message, &mut Dice) -> Option<Vec<u8>>;
+type Tamper = dyn FnMut(u64, Message, (&Policy, u64)) -> Option<Vec<u8>>;
 
 /// One process. Two with the same id are *twins*: each is correct, and together they contradict themselves.
 pub struct Process {
@@ -36,7 +39,7 @@ pub struct World {
     pub loss: u32,
     /// The replica that nobody reaches.
     pub cut: Option<u64>,
-    /// Changes or drops what a replica sends.
+    /// Changes or drops what a replica sends. It also gets the policy of that replica, and the receiver.
     pub tamper: Box<Tamper>,
     /// The events that nobody has looked at, each with its process.
     pub events: Vec<(usize, Event)>,
@@ -45,7 +48,7 @@ pub struct World {
 }
 
 /// Replica N has the keys N and 100 + N.
-fn start(id: u64, policy: &Policy, engine: MemEngine, journal: &[Bytes]) -> Turn<Ledger> {
+pub fn start(id: u64, policy: &Policy, engine: MemEngine, journal: &[Bytes]) -> Turn<Ledger> {
     let journal: Vec<_> = journal.iter().map(|it| Write::decode(it).unwrap()).collect();
     let keys = vec![crate::key(id), crate::key(100 + id)];
     Turn::new(Replica::new(NodeId(id), keys, policy.clone(), engine, &journal).unwrap())
@@ -89,14 +92,27 @@ impl World {
         Reader::new(self.replica(process).published().0)
     }
 
+    /// The newest checkpoint of a process, with the proof that it contains one of this size.
+    pub fn growth(&self, process: usize, old: u64) -> Result<(Note, Vec<Hash>), Error> {
+        let mut reader = self.reader(process);
+        let (note, checkpoint) = reader.checkpoint()?.clone();
+        Ok((note, reader.consistency(old, checkpoint.size)?))
+    }
+
+    pub fn checkpoint(&self, process: usize) -> Option<Checkpoint> {
+        self.reader(process).checkpoint().ok().map(|it| it.1.clone())
+    }
+
     /// Loses the power, and starts again. With `compacts`, the engine has synced and the journal is as short as can be.
     pub fn restart(&mut self, process: usize, compacts: bool) {
+        if compacts {
+            self.feed(process, Input::Request(Request::Sync));
+        }
         let it = &mut self.processes[process];
         let mut engine = it.turn.protocol().engine().clone();
         if compacts {
-            engine.request_sync();
             engine.finish_sync();
-            it.journal = it.turn.protocol().journal().iter().map(|it| it.encode().into()).collect();
+            it.journal = Vec::from_iter(it.unsynced.pop().map(|summary| summary.1));
         } else {
             let kept = self.dice.below(it.unsynced.len() as u64 + 1) as usize;
             it.journal.extend(it.unsynced.drain(..kept).map(|it| it.1));
@@ -130,11 +146,11 @@ impl World {
         self.events.extend(batch.events.into_iter().map(|event| (process, event)));
         for (NodeId(to), message) in batch.sends {
             let hears = |it: &Process| it.id == to && it.side.is_none_or(|side| side == from % 2);
+            let policy = self.processes[process].turn.protocol().policy();
             let is_lost = self.dice.chance(self.loss) || [Some(from), Some(to)].contains(&self.cut);
             if let Some(receiver) = self.processes.iter().position(hears)
                 && side.is_none_or(|side| side == to % 2)
-                && let Some(bytes) =
-                    (self.tamper)(from, message, &mut self.dice).filter(|_| !is_lost)
+                && let Some(bytes) = (self.tamper)(from, message, (policy, to)).filter(|_| !is_lost)
             {
                 let most = if self.dice.chance(self.loss) { 300 } else { 5 };
                 self.plan(most, receiver, Due::Message { from, bytes: bytes.into() });
