@@ -18,6 +18,7 @@ import { HeatMap } from "./pages/heat";
 import { Keys } from "./pages/keys";
 import { Keyspaces } from "./pages/keyspaces";
 import { Leases } from "./pages/leases";
+import { Ledgers } from "./pages/ledgers";
 import { Login, logOut } from "./pages/login";
 import { Overview } from "./pages/overview";
 import { Services } from "./pages/services";
@@ -39,6 +40,7 @@ const pages = (): [string, string, string, FunctionComponent][] => [
   ["gateways", "w", t("Gateways"), Gateways],
   ["configuration", "c", t("Configuration"), Configuration],
   ["streams", "e", t("Streams"), Streams],
+  ["ledgers", "d", t("Ledgers"), Ledgers],
   ["access", "u", t("Users and roles"), Access],
   ["faults", "f", t("Faults"), Faults],
   ["laboratory", "b", t("Laboratory"), Laboratory],

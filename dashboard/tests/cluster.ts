@@ -45,14 +45,16 @@ export const test = base.extend<{ flags: string; cluster: Cluster }>({
   cluster: async ({ flags }, use) => {
     const directory = mkdtempSync(join(tmpdir(), "quorate-dashboard-"));
     const { child, url } = await start(directory, flags.split(" "));
-    const env = { ...process.env, PATH: `${dirname(binary)}:${process.env.PATH}` };
+    // The commands remember the checkpoints of ledgers below XDG_STATE_HOME.
+    const env = { ...process.env, PATH: `${dirname(binary)}:${process.env.PATH}`, XDG_STATE_HOME: join(directory, "state") };
     const shell = async (line: string) => (await promisify(execFile)("bash", ["-ec", line], { cwd: directory, env })).stdout;
     await use({ url, directory, shell });
     child.kill();
     await once(child, "exit");
     rmSync(directory, { recursive: true });
   },
-  // A test fails if a script fails, if the content security policy refuses something, or if injected HTML opens a dialog.
+  // A test fails if a script fails, if the content security policy refuses something, or if injected HTML opens a
+  // dialog.
   page: async ({ page }, use) => {
     const problems: string[] = [];
     page.on("pageerror", (error) => problems.push(error.message));

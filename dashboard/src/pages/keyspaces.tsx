@@ -7,7 +7,7 @@ import { t } from "../i18n/zh";
 import { go, link, route } from "../route";
 import { ask, type Field } from "../ui/change";
 import { count, size } from "../ui/format";
-import { isStrong, useKeyspaces } from "../ui/keyspace-picker";
+import { isLedger, isStrong, useKeyspaces } from "../ui/keyspace-picker";
 import { Badge, Bar, Button, Card, Facts, Loaded, Page, Table } from "../ui/parts";
 import { Ring } from "../ui/ring";
 
@@ -15,6 +15,7 @@ const kinds = (): [string, string][] => [
   ["strong", t("Strong")],
   ["eventual", t("Eventual")],
   ["causal", t("Causal")],
+  ["ledger", t("Ledger")],
 ];
 const kindOf = (keyspace: KeyspaceInfo) => (isStrong(keyspace) ? "strong" : KeyspaceKind[keyspace.kind].toLowerCase());
 const kindName = (keyspace: KeyspaceInfo) => Object.fromEntries(kinds())[kindOf(keyspace)];
@@ -25,6 +26,7 @@ function level(keyspace: KeyspaceInfo): string {
   if (keyspace.sharding) return t("Strictly serializable");
   if (isStrong(keyspace)) return t("Linearizable");
   if (keyspace.kind === KeyspaceKind.CAUSAL) return t("Causal");
+  if (isLedger(keyspace)) return t("Signed by a quorum");
   const majority = Math.floor((keyspace.settings?.replicas || Math.min(3, keyspace.replicas.length)) / 2) + 1;
   return t("Quorum: W {write}, R {read}", { write: keyspace.settings?.write || majority, read: keyspace.settings?.read || majority });
 }
@@ -43,12 +45,12 @@ function settingFields(kind: (values: Record<string, string>) => string | undefi
     when: (values) => !only || only.includes(kind(values) ?? ""),
   });
   return {
-    replicas: field("replicas", t("Replicas")),
+    replicas: field("replicas", t("Replicas"), keyspace && isLedger(keyspace) ? [] : undefined),
     shards: field("shards", t("Shards"), keyspace && !keyspace.sharding ? [] : ["strong"]),
     readReplicas: field("readReplicas", t("Read replicas"), keyspace?.sharding ? [] : ["strong"]),
     write: field("write", t("Replicas for a write"), ["eventual", "causal"]),
     read: field("read", t("Replicas for a read"), ["eventual"]),
-    maxKeys: field("maxKeys", t("Most keys")),
+    maxKeys: field("maxKeys", keyspace && isLedger(keyspace) ? t("Most entries") : t("Most keys")),
     maxBytes: field("maxBytes", t("Most bytes")),
     maxRequests: field("maxRequests", t("Most requests per second")),
     maxLeases: field("maxLeases", t("Most leases"), ["strong"]),
@@ -75,7 +77,7 @@ function create() {
       conflicts: {
         label: t("Concurrent puts"),
         options: rules.map((rule) => [String(rule), ruleName(rule)]),
-        when: ({ kind }) => kind !== "strong",
+        when: ({ kind }) => kind === "eventual" || kind === "causal",
       },
       ...settingFields((values) => values.kind),
     },
@@ -96,18 +98,24 @@ function alter(keyspace: KeyspaceInfo) {
     title: t("Change the keyspace {name}", { name }),
     fields: settingFields(() => kindOf(keyspace), keyspace),
     plan: (values) => {
-      const { settings, flags } = changedSettings(values, keyspace);
+      // The dialog of a ledger has no field for the replicas, because only they can change its roster.
+      const replicas = isLedger(keyspace) ? String(keyspace.settings?.replicas ?? 0) : values.replicas;
+      const { settings, flags } = changedSettings({ ...values, replicas }, keyspace);
       const line = Object.keys(flags).length > 0 ? command("keyspace alter", [name], flags) : noCommand();
       return { command: line, run: () => call(Keyspace.method.alter, { name, ...settings }) };
     },
   });
 }
 
-function remove({ name }: KeyspaceInfo) {
+function remove(keyspace: KeyspaceInfo) {
+  const name = keyspace.name;
+  const [warning, label] = isLedger(keyspace)
+    ? [t("Each replica keeps the entries until its operator runs quorate ledger erase."), t("Delete its name and its permissions for good")]
+    : [t("Only a backup can bring the keyspace back."), t("Delete it although it has keys")];
   ask({
     title: t("Delete the keyspace {name}", { name }),
-    warning: t("Only a backup can bring the keyspace back."),
-    fields: { force: { label: t("Delete it although it has keys"), type: "checkbox" } },
+    warning,
+    fields: { force: { label, type: "checkbox" } },
     plan: ({ force }) => ({
       command: command("keyspace delete", [name], { force: !!force }),
       run: () => call(Keyspace.method.delete, { name, force: !!force }).then(() => go(link("keyspaces"))),
@@ -194,8 +202,8 @@ function Summary({ keyspace }: { keyspace: KeyspaceInfo }) {
         facts={[
           [t("Kind"), kindName(keyspace)],
           [t("Level"), level(keyspace)],
-          !isStrong(keyspace) && [t("Concurrent puts"), ruleName(settings?.conflicts ?? 0)],
-          [t("Keys"), quota(keyspace.keys, settings?.maxKeys, count)],
+          !isStrong(keyspace) && !isLedger(keyspace) && [t("Concurrent puts"), ruleName(settings?.conflicts ?? 0)],
+          [isLedger(keyspace) ? t("Entries") : t("Keys"), quota(keyspace.keys, settings?.maxKeys, count)],
           [t("Size"), quota(keyspace.bytes, settings?.maxBytes, size)],
           [t("Most requests per second"), limit(settings?.maxRequests)],
           isStrong(keyspace) && [t("Most leases"), limit(settings?.maxLeases)],
@@ -227,8 +235,14 @@ function OneKeyspace({ name }: { name: string }) {
   const keyspace = query.data;
   const actions = (
     <>
-      <a href={link("keys", { keyspace: name })}>{t("Keys")}</a>
-      <a href={link("heat", { keyspace: name })}>{t("Heat map")}</a>
+      {keyspace && isLedger(keyspace) ? (
+        <a href={link("ledgers", { keyspace: name })}>{t("Blocks and proofs")}</a>
+      ) : (
+        <>
+          <a href={link("keys", { keyspace: name })}>{t("Keys")}</a>
+          <a href={link("heat", { keyspace: name })}>{t("Heat map")}</a>
+        </>
+      )}
       {keyspace && keyspace.id > 0n && <Button onClick={() => alter(keyspace)}>{t("Change")}</Button>}
       {keyspace && keyspace.id > 0n && (
         <Button kind="danger" onClick={() => remove(keyspace)}>
@@ -244,7 +258,7 @@ function OneKeyspace({ name }: { name: string }) {
           keyspace && (
             <>
               {keyspace.shortage && <p class="notice warn">{keyspace.shortage}</p>}
-              {keyspace.moves && <p class="notice info">{t("Replicas are moving to other members.")}</p>}
+              {keyspace.moves && !isLedger(keyspace) && <p class="notice info">{t("Replicas are moving to other members.")}</p>}
               <div class="columns">
                 <Summary keyspace={keyspace} />
                 <Card title={t("Replicas on the ring")}>
@@ -281,7 +295,7 @@ function AllKeyspaces() {
               empty={t("You have no permission in any keyspace.")}
               columns={[
                 [t("Name"), ({ name }) => <a href={link("keyspaces", { name })}>{name}</a>],
-                [t("Kind"), kindName],
+                [t("Kind"), (it) => (isLedger(it) ? <a href={link("ledgers", { keyspace: it.name })}>{kindName(it)}</a> : kindName(it))],
                 [t("Level"), level],
                 [t("Replicas"), (it) => replicaBadges(it.replicas)],
                 [t("Shards"), (it) => count(it.settings?.shards || undefined), "number"],
