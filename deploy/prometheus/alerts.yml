@@ -89,3 +89,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} silent connections a second are pushed out of {{ $labels.instance }}"
+      - alert: QuorateLedgerReplicaSilent
+        expr: max by (job, keyspace, origin) (quorate_ledger_replicas - quorate_ledger_replicas_heard) > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "A replica of ledger {{ $labels.keyspace }} does not hear {{ $value }} of the others: see quorate ledger status"
+      - alert: QuorateLedgerNoQuorum
+        expr: max by (job, keyspace, origin) (quorate_ledger_replicas_heard - quorate_ledger_quorum) < 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No replica of ledger {{ $labels.keyspace }} hears a quorum, so nothing can be appended"
+      - alert: QuorateLedgerReplicaStopped
+        expr: quorate_ledger_stopped == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The replica of ledger {{ $labels.keyspace }} on {{ $labels.instance }} is damaged or lacks its key: replace it"
+      # The view begins again at 0 in each epoch, and a replica that restarts may show 0. `changes` counts each of these once.
+      - alert: QuorateLedgerManyPrimaryChanges
+        expr: max by (job, keyspace, origin) (changes(quorate_ledger_view[15m])) >= 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The primary of ledger {{ $labels.keyspace }} has changed at least {{ $value }} times in 15 minutes"
