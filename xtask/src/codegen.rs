@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 /// The compiled `.proto` files, relative to the proto directory. Their imports are included.
-const ROOTS: [&str; 24] = [
+const ROOTS: [&str; 25] = [
     "mvccpb/kv.proto",
     "authpb/auth.proto",
     "etcdserverpb/kv.proto",
@@ -41,10 +41,14 @@ const ROOTS: [&str; 24] = [
     "quorate/v1/streams.proto",
     "quorate/v1/config.proto",
     "quorate/v1/discovery.proto",
+    "quorate/v1/ledger.proto",
 ];
 
 /// So many of [`ROOTS`] have their calls in the closed enum `rpcs::Rpc`. New files come after them.
 const CLOSED_ROOTS: usize = 24;
+
+/// Values that came after the release of their enums. The enums are closed in Rust, so only the descriptors have them.
+const LATER_VALUES: [&str; 1] = ["KEYSPACE_KIND_LEDGER"];
 
 /// The options of `xtask codegen`.
 #[derive(clap::Args)]
@@ -87,6 +91,10 @@ pub fn descriptors() -> Result<prost_types::FileDescriptorSet, Box<dyn Error>> {
 fn generate() -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
     let descriptors = descriptors()?;
     let output = tempfile::tempdir()?;
+    let mut closed = descriptors.clone();
+    for released in closed.file.iter_mut().flat_map(|file| &mut file.enum_type) {
+        released.value.retain(|value| !LATER_VALUES.contains(&value.name()));
+    }
     let mut config = prost_build::Config::new();
     config.out_dir(output.path());
     tonic_prost_build::configure()
@@ -94,7 +102,7 @@ fn generate() -> Result<BTreeMap<String, Vec<u8>>, Box<dyn Error>> {
         .codec_path("crate::codec::EtcdCodec")
         .out_dir(output.path())
         .emit_rerun_if_changed(false)
-        .compile_fds_with_config(descriptors.clone(), config)?;
+        .compile_fds_with_config(closed, config)?;
 
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(output.path())? {

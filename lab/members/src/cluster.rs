@@ -179,15 +179,21 @@ impl Cluster {
 
     /// Starts the members, runs a workload, and returns the first complaint of its judges.
     pub async fn test(&self, workload: Workload) -> Option<Violation> {
+        let mut liars = quorate_workloads::liars(self.nodes.len(), self.plan.seed);
+        liars.retain(|_| workload == Workload::Ledger);
+        let lies = |node: &&Rc<Node>| liars.contains(&addresses(node.computer.node).name);
+        let _impaired = Vec::from_iter(self.nodes.iter().filter(lies).map(|it| it.health.impair()));
         for node in &self.nodes {
             let consul =
                 addresses(node.computer.node).consul.filter(|_| workload == Workload::Consul);
             let consul = consul.map(|url| format!("--listen-consul-urls={url}"));
-            let options = self.options(node.computer.node, 1..=self.plan.nodes, consul);
+            let mut options = self.options(node.computer.node, 1..=self.plan.nodes, consul);
+            options.1.host.liars.clone_from(&liars);
             quorate_env::spawn_local(node.clone().supervise(options, Some(self.lives.clone())));
         }
         let members: Vec<Member> = (1..=self.plan.nodes).map(addresses).collect();
         let mut test = Test::new(self, members.clone(), self.lives.clone(), self.plan.seed);
+        test.liars.clone_from(&liars);
         test.clients = self.plan.clients.max(1) as u16;
         test.rate = (self.plan.clients.max(1) * 1_000_000 / self.plan.think_us).max(1) as u32;
         let judged = async {
@@ -343,6 +349,20 @@ async fn ready(members: &[Member]) -> Result<(), String> {
 impl quorate_workloads::Cluster for Cluster {
     fn inject<'a>(&'a self, journal: &'a Arc<Journal>, probe: Probe) -> Pending<'a, Injected> {
         Box::pin(self.disturb(journal, probe))
+    }
+
+    fn ledger_key(
+        &self,
+        member: usize,
+        is_new: bool,
+    ) -> Result<quorate_ledger::PrivateKey, String> {
+        let process = self.nodes[member].process.borrow().clone();
+        if process.has_ended() {
+            return Err("the machine is off".to_owned());
+        }
+        quorate_env::enter(process.thread(), || {
+            quorate_host::ledger::keys::newest("/data".as_ref(), is_new)
+        })
     }
 
     fn restore(&self, backup: Backup) -> Pending<'_, Vec<Member>> {

@@ -67,7 +67,7 @@ const fn world(name: &'static str, workloads: &'static [Workload], loss: Option<
 }
 
 /// All worlds.
-pub static WORLDS: [World; 13] = [
+pub static WORLDS: [World; 14] = [
     world(
         "whole-strong",
         &[Workload::Default, Workload::Strong, Workload::Registers, Workload::Strong],
@@ -85,6 +85,7 @@ pub static WORLDS: [World; 13] = [
     world("whole-redis", &[Workload::Redis], None),
     world("whole-consul", &[Workload::Consul], None),
     world("whole-rights", &[Workload::Rights], None),
+    world("whole-ledger", &[Workload::Ledger], None),
 ];
 
 /// The world with this name.
@@ -122,8 +123,9 @@ pub struct Run {
 }
 
 impl World {
-    /// The plan of a seed.
+    /// The plan of a seed. A ledger has at least four members.
     pub fn plan(&self, seed: u64, nodes: u64) -> Plan {
+        let nodes = if self.workloads == [Workload::Ledger] { nodes.max(4) } else { nodes };
         nemesis::plan(seed, nodes, self.loss.is_some())
     }
 

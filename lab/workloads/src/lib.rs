@@ -22,6 +22,7 @@ mod configuration;
 mod consul;
 mod discovery;
 mod eventual;
+mod ledger;
 mod moves;
 mod redis;
 mod redis_client;
@@ -31,6 +32,7 @@ mod sharded;
 mod streams;
 mod strong;
 
+pub use ledger::liars;
 pub use moves::stall_watchers;
 pub use rights::root;
 pub use strong::watcher::Lives;
@@ -88,6 +90,8 @@ pub enum Workload {
     Consul,
     /// Users that gain and lose rights.
     Rights,
+    /// Appends and proofs in a ledger, while its keys change. The members of [`liars`] must lie.
+    Ledger,
 }
 
 /// A member of the cluster under test.
@@ -133,6 +137,13 @@ pub trait Cluster {
         Box::pin(async { Err("this cluster cannot be restored".to_owned()) })
     }
 
+    /// The newest key with which the member at an index signs in ledgers, or a new one.
+    ///
+    /// # Errors
+    /// Its data directory cannot be used.
+    fn ledger_key(&self, member: usize, is_new: bool)
+    -> Result<quorate_ledger::PrivateKey, String>;
+
     /// Reports progress.
     fn say(&self, _progress: &str) {}
 }
@@ -161,6 +172,8 @@ pub struct Test<'a> {
     pub rate: u32,
     /// The directory for the histories.
     pub out: Option<PathBuf>,
+    /// The names of the members that lie in ledgers.
+    pub liars: Vec<String>,
     cluster: &'a dyn Cluster,
     members: Vec<Member>,
     lives: Arc<Lives>,
@@ -175,7 +188,16 @@ impl<'a> Test<'a> {
         lives: Arc<Lives>,
         seed: u64,
     ) -> Self {
-        Test { clients: 4, rate: 40, out: None, cluster, members, lives, dice: Dice::new(seed) }
+        Test {
+            clients: 4,
+            rate: 40,
+            out: None,
+            liars: Vec::new(),
+            cluster,
+            members,
+            lives,
+            dice: Dice::new(seed),
+        }
     }
 
     /// Prepares the cluster, runs the clients during the faults, and returns the findings of the judges.
@@ -199,6 +221,7 @@ impl<'a> Test<'a> {
             Workload::Redis => Box::pin(redis::run(self)),
             Workload::Consul => Box::pin(consul::run(self)),
             Workload::Rights => Box::pin(rights::run(self)),
+            Workload::Ledger => Box::pin(ledger::run(self)),
         }
     }
 

@@ -32,7 +32,7 @@ impl fmt::Display for Error {
             Error::Forked { seen, offered } => write!(
                 f,
                 "the ledger of {offered} entries does not prove that it contains the {seen} that it had before: \
-                 keep both checkpoints as evidence"
+                 keep both checkpoints as evidence of a fork"
             ),
             Error::Damaged(text) => write!(f, "{text}: replace this replica"),
         }

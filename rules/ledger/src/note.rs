@@ -179,6 +179,11 @@ impl Note {
         &self.text
     }
 
+    /// Whether the note claims to have a signature of this key.
+    pub fn names(&self, key: &PublicKey) -> bool {
+        self.signatures_of(key).next().is_some()
+    }
+
     /// Whether the note has a valid signature of this key.
     pub fn is_signed_by(&self, key: &PublicKey) -> bool {
         self.signatures_of(key).any(|it| key.verifies(self.text.as_bytes(), it))

@@ -38,6 +38,23 @@ pub(crate) const MAX_REPLICAS: usize = 10;
 pub struct Roster(BTreeMap<NodeId, PublicKey>);
 
 impl Roster {
+    /// The fewest replicas.
+    pub const LEAST: usize = 4;
+
+    /// Checks a number of replicas.
+    ///
+    /// # Errors
+    /// They are too few or too many.
+    pub fn check_size(count: usize) -> Result<()> {
+        match count {
+            ..Roster::LEAST => {
+                Err(invalid!("a ledger needs 4 replicas to outvote one that lies, not {count}"))
+            }
+            Roster::LEAST..=MAX_REPLICAS => Ok(()),
+            _ => Err(invalid!("a ledger has at most {MAX_REPLICAS} replicas, not {count}")),
+        }
+    }
+
     /// A roster of 4 to 10 replicas.
     ///
     /// # Errors
@@ -47,13 +64,8 @@ impl Roster {
         let (count, keys) =
             (replicas.len(), BTreeSet::from_iter(replicas.iter().map(|it| it.1.bytes)));
         let roster = Roster(replicas.into_iter().collect());
-        if count < 4 {
-            Err(invalid!(
-                "a ledger needs 4 replicas to outvote one that lies, and {count} are too few"
-            ))
-        } else if count > MAX_REPLICAS {
-            Err(invalid!("a ledger has at most {MAX_REPLICAS} replicas, not {count}"))
-        } else if keys.len() < count || roster.0.len() < count {
+        Roster::check_size(count)?;
+        if keys.len() < count || roster.0.len() < count {
             Err(invalid!("each replica of a ledger needs an id and a key of its own"))
         } else {
             Ok(roster)

@@ -37,17 +37,22 @@ impl Tile {
         if self.level.is_none() { self.width } else { 0 }
     }
 
+    /// The size of the first ledger that has it.
+    pub fn size(self) -> u64 {
+        let end = self.number.saturating_mul(WIDTH).saturating_add(self.width);
+        end.saturating_mul(1 << (self.level.unwrap_or(0) * HEIGHT))
+    }
+
     /// Its content.
     ///
     /// # Errors
     /// The newest checkpoint does not have all of it, or the engine cannot be read.
     pub fn read(self, ledger: &mut Reader<'_, impl EngineRead>) -> Result<Vec<u8>> {
         let (size, height) = (ledger.checkpoint()?.1.size, self.level.unwrap_or(0) * HEIGHT);
-        let end = self.number.saturating_mul(WIDTH).saturating_add(self.width);
-        if end > size >> height {
+        if self.size() > size {
             return Err(invalid!("a ledger of {size} entries has no {self}"));
         }
-        let (items, mut bytes) = (end - self.width..end, Vec::new());
+        let (items, mut bytes) = (self.number * WIDTH..self.size() >> height, Vec::new());
         if self.level.is_none() {
             for entry in ledger.entries(items, usize::MAX)? {
                 bytes.extend((entry.len() as u16).to_be_bytes());

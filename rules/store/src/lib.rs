@@ -136,9 +136,9 @@ pub use import::{ImportError, Importer};
 pub use key_history::KeyHistory;
 pub use keyspace::{
     Conflicts, DEFAULT_KEYSPACE, EventualError, FormerMember, GroupKind, Keyspace, KeyspaceChange,
-    KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, MAX_KEYSPACE_NAME,
-    MAX_KEYSPACES, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange, READ_REPLICA_LEVEL,
-    Stage, split_shard_name,
+    KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange, Keyspaces, LedgerRecord,
+    MAX_KEYSPACE_NAME, MAX_KEYSPACES, MAX_LEDGERS, MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace,
+    MemberPlaceChange, READ_REPLICA_LEVEL, Stage, split_shard_name,
 };
 pub use lease::Lease;
 pub use lessor::{CHECKPOINT, Due, Lessor, RETRY, REVOKES_PER_SECOND, Renewal};

@@ -2,7 +2,9 @@
 
 use crate::applier::Applier;
 use crate::engine::{Engine, EngineError};
-use crate::{Action, Answer, Caller, Command, OpId, Outcome, ReadError};
+use crate::{
+    Action, Answer, Caller, Command, GroupKind, LedgerRecord, OpId, Outcome, ReadError, StoreError,
+};
 
 /// One entry of the replicated log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -24,6 +26,10 @@ pub enum Effect {
     Action(Action),
     /// An action that a service needs in order to delete data. The NOSPACE alarm does not refuse it.
     Reclaim(Action),
+    /// Creates or changes the record of a ledger. The answer is that of a transaction, which has succeeded if the record had the present version.
+    PutLedger(Box<LedgerRecord>),
+    /// Deletes the record of the ledger with this id.
+    DeleteLedger(u64),
 }
 
 impl Effect {
@@ -34,6 +40,7 @@ impl Effect {
     pub fn action(&self) -> Option<&Action> {
         match self {
             Effect::Action(action) | Effect::Reclaim(action) => Some(action),
+            Effect::PutLedger(_) | Effect::DeleteLedger(_) => None,
         }
     }
 
@@ -42,6 +49,7 @@ impl Effect {
         match self {
             Effect::Action(_) => 1,
             Effect::Reclaim(_) => Effect::RECLAIM_LEVEL,
+            Effect::PutLedger(_) | Effect::DeleteLedger(_) => GroupKind::Ledger.level(),
         }
     }
 }
@@ -78,6 +86,14 @@ impl<E: Engine> Applier<E> {
             Effect::Reclaim(action) => {
                 applier.refuse_by_alarms(true, false)?;
                 Ok((applier.perform_despite_alarms(term, caller, action)?, applier.revision()))
+            }
+            Effect::PutLedger(record) => {
+                applier.auth.check_root(caller).map_err(StoreError::Auth)?;
+                Ok((applier.put_ledger(record)?, applier.revision()))
+            }
+            Effect::DeleteLedger(id) => {
+                applier.auth.check_root(caller).map_err(StoreError::Auth)?;
+                Ok((applier.delete_ledger(*id)?, applier.revision()))
             }
         })
     }

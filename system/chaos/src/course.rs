@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::sync::Arc;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use quorate_base::Dice;
 use quorate_workloads::{Injected, Lives, Pending, Probe, Test, Workload};
@@ -23,7 +23,7 @@ const PROGRESS: Duration = Duration::from_millis(500);
 /// The real cluster of a workload.
 struct Course<'a> {
     options: &'a Options,
-    harsh: &'a [HarshFault],
+    more: &'a crate::Extensions,
     subject: &'a Subject,
     tell: &'a dyn Fn(News),
     seed: u64,
@@ -35,16 +35,16 @@ struct Course<'a> {
 /// Runs the workload under faults, writes the page, and returns the results.
 pub async fn run(
     options: &Options,
-    harsh: &[HarshFault],
+    more: &crate::Extensions,
     subject: &Subject,
     tell: &dyn Fn(News),
 ) -> Result<Report, String> {
-    let seed = options.seed.unwrap_or(UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
+    let seed = options.seed.expect("the caller has chosen one");
     let places = subject.members().len();
     let lives = Arc::new(Lives::new(places));
     let course = Course {
         options,
-        harsh,
+        more,
         subject,
         tell,
         seed,
@@ -54,7 +54,9 @@ pub async fn run(
     let mut test = Test::new(&course, subject.addresses(), lives, seed);
     (test.clients, test.rate, test.out) =
         (options.clients, options.rate, Some(options.out.clone()));
+    test.liars = more.liars(options);
     let (workload, histories) = match options.kind {
+        _ if more.ledger => (Workload::Ledger, &["history"][..]),
         Kind::Strong => (Workload::Default, &["history"][..]),
         Kind::Eventual => (Workload::Eventual, &["history"][..]),
         Kind::Causal => (Workload::Causal, &["history"][..]),
@@ -75,7 +77,7 @@ pub async fn run(
         judged,
         out: options.out.clone(),
         histories: histories.iter().map(|name| format!("{name}.jsonl")).collect(),
-        has_watches: options.kind == Kind::Strong,
+        has_watches: workload == Workload::Default,
     };
     let page = options.out.join("chaos.html");
     std::fs::write(&page, report.page()).map_err(|e| format!("{}: {e}", page.display()))?;
@@ -85,6 +87,14 @@ pub async fn run(
 impl quorate_workloads::Cluster for Course<'_> {
     fn inject<'a>(&'a self, journal: &'a Arc<Journal>, _: Probe) -> Pending<'a, Injected> {
         Box::pin(self.rage(journal))
+    }
+
+    fn ledger_key(
+        &self,
+        member: usize,
+        is_new: bool,
+    ) -> Result<quorate_ledger::PrivateKey, String> {
+        quorate_host::ledger::keys::newest(&self.subject.members()[member].data_dir, is_new)
     }
 
     fn say(&self, progress: &str) {
@@ -141,7 +151,7 @@ impl Course<'_> {
 /// # Errors
 /// None of the faults can strike this cluster.
 fn disturbers<'a>(
-    Course { options, harsh, subject, lives, .. }: &Course<'_>,
+    Course { options, more, subject, lives, .. }: &Course<'_>,
     journal: &Arc<Journal>,
     crew: &Arc<Crew>,
     mut dice: Dice,
@@ -169,7 +179,8 @@ fn disturbers<'a>(
     let nemesis = Nemesis {
         directory: subject.directory().to_owned(),
         members: subject.members().to_vec(),
-        faults: faults.chain(harsh.iter().map(|it| (it.resembles(), Some(*it)))).collect(),
+        faults: faults.chain(more.faults.iter().map(|it| (it.resembles(), Some(*it)))).collect(),
+        liars: more.liars(options),
         clock_error: Duration::ZERO,
         journal: journal.clone(),
         lives: lives.clone(),

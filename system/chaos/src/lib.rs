@@ -69,6 +69,20 @@ pub struct Extensions {
     pub base_port: Option<u16>,
     /// More faults to choose from.
     pub faults: Vec<HarshFault>,
+    /// Test a ledger in place of [`Options::kind`], in a new cluster of which as many members lie as it tolerates.
+    pub ledger: bool,
+}
+
+impl Extensions {
+    /// The names of the members that lie.
+    fn liars(&self, options: &Options) -> Vec<String> {
+        match options.cluster {
+            Cluster::New { nodes, .. } if self.ledger => {
+                quorate_workloads::liars(nodes.into(), options.seed.unwrap_or(0))
+            }
+            _ => Vec::new(),
+        }
+    }
 }
 
 /// The keyspaces of a test. All kinds but the first need a new cluster, whose membership stays as it is.
@@ -130,11 +144,25 @@ pub fn run_with(options: &Options, more: &Extensions, tell: &dyn Fn(News)) -> Re
     let may_forget = matches!(options.kind, Kind::Eventual | Kind::Causal)
         && matches!(options.cluster, Cluster::New { nodes: 3.., .. });
     if more.faults.contains(&HarshFault::OlderCopy) && !may_forget {
-        return Err("older-copy needs other replicas, and consensus does not survive it: use --kind eventual or causal, with 3 or 5 members".to_owned());
+        return Err("older-copy needs other replicas, and consensus does not survive it: use --kind eventual or causal, with 3 or more members".to_owned());
     }
-    let runtime = prepare(options)?;
-    let subject = Subject::open(options, more.base_port)?;
-    let report = runtime.block_on(course::run(options, &more.faults, &subject, tell));
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+    let mut options = Options { seed: options.seed.or(Some(now)), ..options.clone() };
+    let liars = more.liars(&options).join(",");
+    match &mut options.cluster {
+        Cluster::New { flags, .. } if !liars.is_empty() => {
+            flags.push(format!("--chaos-liars={liars}"));
+            options.keep_members = true;
+            tell(News::Event(&format!("{liars} will lie")));
+        }
+        _ if more.ledger => {
+            return Err("a ledger is tested in a new cluster of 4 or more members".to_owned());
+        }
+        _ => {}
+    }
+    let (runtime, options) = (prepare(&options)?, &options);
+    let subject = Subject::open(options, more)?;
+    let report = runtime.block_on(course::run(options, more, &subject, tell));
     let report = match report {
         Ok(report) => report,
         Err(why) => {
@@ -172,7 +200,7 @@ pub fn explain_cap_with(
     }
     let is_new = !options.out.exists();
     let runtime = prepare(options)?;
-    let subject = Subject::open(options, more.base_port)?;
+    let subject = Subject::open(options, more)?;
     let rows = runtime.block_on(cap::measure(&subject, tell));
     let is_fine = rows.as_ref().is_ok_and(|rows| rows.iter().all(cap::Row::agrees));
     let closed = subject.close(options, u8::from(!is_fine));
@@ -198,7 +226,7 @@ enum Subject {
 }
 
 impl Subject {
-    fn open(options: &Options, base_port: Option<u16>) -> Result<Subject, String> {
+    fn open(options: &Options, more: &Extensions) -> Result<Subject, String> {
         match &options.cluster {
             Cluster::Running(_) if options.kind != Kind::Strong => {
                 Err("eventual, causal and sharded keyspaces are tested in a new cluster".to_owned())
@@ -210,11 +238,16 @@ impl Subject {
             Cluster::New { nodes, data_dir, flags } => {
                 let directory = data_dir.clone().unwrap_or_else(|| options.out.join("data"));
                 let (is_eventual, mut flags) = (options.kind == Kind::Eventual, flags.clone());
-                let is_fixed = *nodes == 1 || options.kind != Kind::Strong;
+                let is_fixed = *nodes == 1 || more.ledger || options.kind != Kind::Strong;
                 let spares = if is_fixed { 0 } else { PLACES.saturating_sub(*nodes) };
                 flags.extend(is_eventual.then(|| quorate_workloads::REDIS_DATABASES.to_owned()));
-                let within =
-                    Within::start_on(base_port, &directory, (*nodes, spares), is_eventual, &flags)?;
+                let within = Within::start_on(
+                    more.base_port,
+                    &directory,
+                    (*nodes, spares),
+                    is_eventual,
+                    &flags,
+                )?;
                 Ok(Subject::Own { within, directory })
             }
         }

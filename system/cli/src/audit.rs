@@ -24,6 +24,12 @@ pub struct VerifyArguments {
     /// The audit log of another member: what it knows of this one is compared
     #[arg(long, value_name = "FILE")]
     against: Vec<PathBuf>,
+    /// An export of the ledger in --audit-ledger: its checkpoints of this log are compared
+    #[arg(long, value_name = "DIR", requires = "policy")]
+    ledger: Option<PathBuf>,
+    /// The public keys of that ledger
+    #[arg(long, value_name = "FILE", requires = "ledger")]
+    policy: Option<PathBuf>,
 }
 
 /// Runs a command. The exit code is 0 for an intact log, 1 for a broken one, 6 for one that cannot be read.
@@ -68,6 +74,12 @@ fn verify(arguments: &VerifyArguments) -> Verdict<String> {
     let mut known: Vec<Checkpoint> = log.checkpoints.clone();
     for other in &arguments.against {
         known.extend(read(other)?.checkpoints);
+    }
+    if let Some((export, policy)) = arguments.ledger.as_ref().zip(arguments.policy.as_ref()) {
+        let is_its = |checkpoint: &Checkpoint| checkpoint.member == log.member;
+        crate::ctl::read_export(export, policy, |it| {
+            known.extend(Checkpoint::of_entry(it).filter(is_its))
+        })?;
     }
     let vouched = log.check(&known);
     let vouched =

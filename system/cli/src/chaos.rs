@@ -30,6 +30,9 @@ use crate::sim::progress::Line;
   # Sessions that hop between members, over two causal keyspaces and a strong one
   quorate chaos --kind causal --for 5m
 
+  # A ledger of four replicas, one of which lies; with --nodes 7, two do
+  quorate chaos --kind ledger --for 5m
+
   # Transactions over a keyspace that begins with 8 shards, while that number changes
   quorate chaos --shards 8 --for 5m
 
@@ -78,8 +81,8 @@ pub struct ChaosArguments {
     /// Leave the members as they are: nobody is added, removed or replaced
     #[arg(long)]
     keep_members: bool,
-    /// How many members: 1, 3 or 5
-    #[arg(long, value_name = "N", value_parser = crate::up::nodes, default_value = "3", conflicts_with = "running")]
+    /// How many members, 1 to 9; 4 for a ledger
+    #[arg(long, value_name = "N", value_parser = crate::up::nodes, default_value = "3", default_value_if("kind", "ledger", "4"), conflicts_with = "running")]
     nodes: u16,
     /// How many clients; for eventual keyspaces at least one for each replica
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), default_value = "8")]
@@ -112,6 +115,7 @@ enum Kind {
     Strong,
     Eventual,
     Causal,
+    Ledger,
 }
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
@@ -141,7 +145,7 @@ impl ChaosArguments {
                 None => Cluster::New { nodes, data_dir, flags },
             },
             kind: match self.kind {
-                Kind::Strong => {
+                Kind::Strong | Kind::Ledger => {
                     self.shards.map_or(quorate_chaos::Kind::Strong, quorate_chaos::Kind::Sharded)
                 }
                 Kind::Eventual => quorate_chaos::Kind::Eventual,
@@ -176,7 +180,7 @@ pub fn main(arguments: ChaosArguments) -> ExitCode {
         }
     };
     let mut more = Extensions::default();
-    more.base_port = arguments.base_port;
+    (more.base_port, more.ledger) = (arguments.base_port, arguments.kind == Kind::Ledger);
     more.faults = arguments.faults.iter().filter_map(|(_, harsh)| *harsh).collect();
     let result = match arguments.explain_cap {
         false => quorate_chaos::run_with(&arguments.options(), &more, &tell),

@@ -19,7 +19,7 @@ use quorate_local::up::{self, News, Options, Stop, data_dir_flag, invocation};
 
 While it runs, from a second shell: `quorate status`, `quorate node kill n2`.")]
 pub struct UpArguments {
-    /// How many members: 1, 3 or 5 [default: what the data directory holds, else 3]
+    /// How many members, 1 to 9 [default: what the data directory holds, else 3]
     #[arg(long, value_name = "N", value_parser = nodes)]
     nodes: Option<u16>,
     /// Delete the data directory first, if it is one of `quorate up`
@@ -45,10 +45,7 @@ pub struct UpArguments {
 
 /// Parses a number of members.
 pub fn nodes(text: &str) -> Result<u16, String> {
-    text.parse()
-        .ok()
-        .filter(|n| [1, 3, 5].contains(n))
-        .ok_or_else(|| "expected 1, 3 or 5".to_owned())
+    text.parse().ok().filter(|n| (1..=9).contains(n)).ok_or_else(|| "expected 1 to 9".to_owned())
 }
 
 /// Runs a cluster until somebody stops it.

@@ -25,6 +25,8 @@ pub(crate) struct Channel {
     pub(crate) carrier: Carrier,
     /// Maximum size of one request.
     pub(crate) max_request_bytes: usize,
+    /// The index of its endpoint.
+    pub(crate) slot: usize,
 }
 
 /// What carries the requests of a channel.

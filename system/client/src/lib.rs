@@ -15,6 +15,8 @@
 //!
 //! [`streams::Streams`] appends events, reads them and subscribes to them.
 //!
+//! [`ledger::Ledger`] appends to a ledger and reads it, and verifies every response.
+//!
 //! All other methods take and return the messages of the API ([`quorate_wire::etcd`]). [`Watcher`] and [`KeepAlive`]
 //! reconnect when a connection breaks. A watcher resumes after the last revision that it has seen, so the caller misses
 //! no event and sees none twice.
@@ -37,6 +39,7 @@ mod fence;
 mod ids;
 mod keep_alive;
 mod kv;
+pub mod ledger;
 mod line;
 mod native_calls;
 mod near_cache;
@@ -89,6 +92,7 @@ struct Connections {
     token: Mutex<Option<MetadataValue<Ascii>>>,
     idle_series: data::IdleSeries,
     choosers: data::Choosers,
+    ledgers: ledger::Memories,
     /// Carries the calls in place of sockets.
     transport: Option<Arc<dyn Transport>>,
 }
@@ -113,9 +117,16 @@ impl Client {
 
     fn over(options: Options, transport: Option<Arc<dyn Transport>>) -> Result<Self, Error> {
         let picker = picker::Picker::new(&options, transport.as_ref())?;
-        let (token, idle_series, choosers) = Default::default();
-        let shared =
-            Arc::new(Connections { options, picker, token, idle_series, choosers, transport });
+        let (token, idle_series, choosers, ledgers) = Default::default();
+        let shared = Arc::new(Connections {
+            options,
+            picker,
+            token,
+            idle_series,
+            choosers,
+            ledgers,
+            transport,
+        });
         Ok(Self { shared, keyspace: None })
     }
 

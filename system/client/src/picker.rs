@@ -176,7 +176,11 @@ impl Picker {
                     Carrier::InProcess(InProcess { transport, endpoint, reach })
                 }
             };
-            let channel = Channel { carrier, max_request_bytes: options.max_request_bytes };
+            let channel = Channel {
+                carrier,
+                max_request_bytes: options.max_request_bytes,
+                slot: slots.len(),
+            };
             slots.push(Slot {
                 name: name.clone(),
                 channel,

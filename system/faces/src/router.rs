@@ -12,6 +12,7 @@ use quorate_member::load::measure;
 use quorate_member::route::forward::{CUT, cut_in};
 use quorate_member::service::Service;
 use quorate_member::{errors, session};
+use quorate_services::ledger;
 use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::etcd::etcdserverpb::kv_server::KvServer;
 use quorate_wire::native::v1::data_server::DataServer;
@@ -71,6 +72,10 @@ impl Router {
         let has_token = request.headers().contains_key(SESSION_METADATA);
         if has_token && request.uri().path().starts_with("/etcdserverpb.KV/") {
             return session::not_for_etcd().into_http();
+        }
+        if request.uri().path().starts_with(ledger::PATH) {
+            // The box keeps the future of all other calls small.
+            return Box::pin(ledger::serve(&self.keyspaces, request)).await;
         }
         let target = match target::find(&self.keyspaces, Destination::of(&request)).await {
             Ok(target) => target,

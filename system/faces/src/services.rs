@@ -22,6 +22,7 @@ use quorate_services::condition::{corruption, learner};
 use quorate_services::configuration::ConfigService;
 use quorate_services::cut::{CutService, Reader};
 use quorate_services::ids::IdsService;
+use quorate_services::ledger::OperatorService;
 use quorate_services::streams::StreamsService;
 use quorate_wire::etcd::etcdserverpb as pb;
 use quorate_wire::etcd::v3electionpb::election_server::ElectionServer;
@@ -34,6 +35,7 @@ use quorate_wire::native::v1::gossip_server::GossipServer;
 use quorate_wire::native::v1::guard_server::GuardServer;
 use quorate_wire::native::v1::ids_server::IdsServer;
 use quorate_wire::native::v1::keyspace_server::KeyspaceServer;
+use quorate_wire::native::v1::ledger_operator_server::LedgerOperatorServer;
 use quorate_wire::native::v1::placement_server::PlacementServer;
 use quorate_wire::native::v1::redis_server::RedisServer;
 use quorate_wire::native::v1::streams_server::StreamsServer;
@@ -64,6 +66,9 @@ pub fn of_cluster(service: &Arc<Service>, routes: Routes) -> Routes {
             KeyspaceServer::new(KeyspaceService::new(it())).max_decoding_message_size(limit),
         )
         .add_service(PlacementServer::new(PlacementService(it())).max_decoding_message_size(limit))
+        .add_service(
+            LedgerOperatorServer::new(OperatorService(it())).max_decoding_message_size(limit),
+        )
         .add_service(GossipServer::new(GossipService(it())).max_decoding_message_size(limit))
         .add_service(
             BackupServer::new(BackupService(reader.clone())).max_decoding_message_size(limit),

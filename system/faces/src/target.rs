@@ -1,8 +1,8 @@
 //! Finds who serves a gRPC call, by the kind of its keyspace.
 
 use crate::data::Leaderless;
-use quorate_member::errors::eventual_keyspace;
-use quorate_member::keyspace::{Destination, Keyspaces, Replica, unseen, visible};
+use quorate_member::errors::{eventual_keyspace, is_a_ledger};
+use quorate_member::keyspace::{Destination, Keyspaces, Replica, unseen, visible, visible_ledger};
 use quorate_member::service::Service;
 use quorate_services::shards::{Whole, needs_one_shard};
 use quorate_store::Keyspace;
@@ -52,6 +52,9 @@ pub async fn find(
         catalogue = service.linearizable().await?;
     }
     let keyspace = visible(service, &known, &catalogue, whole)?;
+    if keyspace.is_none() && visible_ledger(service, &known, &catalogue, whole)?.is_some() {
+        return Err(is_a_ledger(whole));
+    }
     let mut keyspace = keyspace.ok_or_else(|| unseen(&catalogue, whole))?;
     if keyspace.is_sharded() && has_own_keys {
         return Err(Status::failed_precondition(format!(

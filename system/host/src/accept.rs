@@ -52,6 +52,8 @@ pub struct Acceptor {
     pub groups: Arc<Groups>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<replicas::Replicas>,
+    /// Its ledgers.
+    pub ledgers: Arc<crate::ledger::Ledgers>,
     /// Tells whether this member's disk has space for copies of keyspaces.
     pub full_disks: Arc<crate::full_disks::FullDisks>,
     /// Passes the requests of peers to the server.
@@ -342,7 +344,7 @@ impl Acceptor {
         Ok(())
     }
 
-    /// Passes a peer's messages to the leaderless keyspaces until the connection ends.
+    /// Passes a peer's messages to the leaderless keyspaces and the ledgers until the connection ends.
     async fn receive_for_replicas(
         &self,
         from: NodeId,
@@ -356,8 +358,9 @@ impl Acceptor {
             while let Some(frame) = get_frame(&mut buffer).map_err(malformed)? {
                 received.push(frame);
             }
+            let takes_copies = !self.full_disks.is_full(self.identity.id);
+            self.ledgers.receive(from, &mut received, takes_copies);
             if !received.is_empty() {
-                let takes_copies = !self.full_disks.is_full(self.identity.id);
                 self.replicas.receive(from, received, takes_copies).map_err(broken)?;
             }
             if self.peer_set.is_out(from) {

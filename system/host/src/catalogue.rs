@@ -3,6 +3,7 @@
 //! [`quorate_node::catalogue`] decides what to do. A thread of its own does it, because opening and removing a state uses the disk.
 
 use crate::group::{Group, OpenState};
+use crate::ledger::is_ledger;
 use crate::{Member, bulk};
 use quorate_env::{Instant, Next, Thread, Worker};
 use quorate_node::catalogue::{Follower, LedGroup, RunningGroup, Step};
@@ -38,6 +39,7 @@ impl Worker for CatalogueThread {
         }
         if news.changed {
             self.member.services.replicas.catalogue_changed();
+            self.member.services.ledgers.wake.notify_one();
         }
         news.ended.into_iter().for_each(|(group, term)| self.follower.closed(group, term));
         news.removed.into_iter().for_each(|group| self.close_state(group));
@@ -68,6 +70,8 @@ impl CatalogueThread {
         let is_busy = self.follower.is_busy(view.keyspaces()) || steps.contains(&Step::Sync);
         for step in steps {
             match step {
+                // Only a catalogue that lies gives a keyspace the group of a ledger.
+                Step::Open { group, .. } | Step::OpenReplica { group } if is_ledger(group) => {}
                 Step::Open { group, log, votes_after } => self.open(group, log, votes_after)?,
                 Step::Request { group, request } => {
                     if let Some(group) = self.member.groups.get(group) {

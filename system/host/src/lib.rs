@@ -1,7 +1,7 @@
 //! Runs a member: drives a node's `Turn` with the disk, network and clock of [`quorate_env`].
 //!
 //! There are few threads and large batches, because on a small machine waking a thread on another core
-//! costs more than a request. A member has seven threads besides those that serve clients:
+//! costs more than a request. A member has eight threads besides those that serve clients:
 //!
 //! | thread | does | wakes for |
 //! |---|---|---|
@@ -12,6 +12,7 @@
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
 //! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
 //! | replicas ([`replica_thread`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
+//! | ledgers ([`ledger`]) | runs the replicas of ledgers, and checks their signatures | the same |
 //!
 //! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
 //! the [`inbox`]. The core appends the command to the log, or forwards it to the leader. The log thread syncs
@@ -84,6 +85,8 @@ mod identify;
 mod inbox;
 mod keyspace;
 mod lease_queries;
+pub mod ledger;
+mod ledger_thread;
 mod listing;
 mod log_disk;
 mod log_end;
@@ -96,6 +99,7 @@ mod peers;
 mod pending;
 mod quarantine;
 mod read_barrier;
+mod replica_links;
 mod replica_thread;
 mod replicas;
 pub mod rescue;
@@ -184,6 +188,7 @@ struct Member {
     /// What the state engines of all groups share.
     resources: Resources,
     patience: Duration,
+    lies: bool,
     stopping: Stopping,
 }
 
@@ -421,6 +426,7 @@ impl Host {
                 "apply-others" => stopping.apply[1].stop(),
                 "bulk" => stopping.bulk.stop(),
                 "replicas" => self.member.services.replicas.stop(),
+                "ledgers" => self.member.services.ledgers.stop(),
                 "catalogue" => self.member.services.catalogue.stop(),
                 _ => {}
             }

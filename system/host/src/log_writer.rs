@@ -233,7 +233,7 @@ impl LogWriter {
                 group,
                 "it drops log entries for slow followers, which keep an old segment"
             );
-            if !self.services.replicas.trim(GroupId(group)) {
+            if !self.services.trim_journal(GroupId(group)) {
                 self.inbox.request(GroupId(group), Request::Trim);
             }
         }
@@ -277,7 +277,7 @@ fn persist(
     log.append(&records)?;
     stats.log_write.observe(begun.elapsed());
     if mutant!(HOST_1106_JOURNAL_NOT_SYNCED) {
-        services.replicas.durable(std::mem::take(&mut durable));
+        services.journaled(std::mem::take(&mut durable));
     }
     if waits || !durable.is_empty() {
         let begun = Instant::now();
@@ -288,7 +288,7 @@ fn persist(
         if let Some(last) = last.filter(|_| waits) {
             inbox.push(Input::Durable(last));
         }
-        services.replicas.durable(durable);
+        services.journaled(durable);
     }
     Ok(())
 }

@@ -15,4 +15,10 @@ quorate_base::mutants! {
         "The backup of a leaderless keyspace takes the keys of one replica.";
     HOST_1106_JOURNAL_NOT_SYNCED = 1106, "whole-serial", "linearizable",
         "The journal of a leaderless replica counts as durable without a sync.";
+    HOST_1107_LEDGER_TRIMMED_EARLY = 1107, "whole-ledger", "kept, liveness",
+        "The journal of a ledger is trimmed at a summary, although the engine has not synced its blocks.";
+    HOST_1108_CATALOGUE_DELETES_LEDGERS = 1108, "whole-ledger", "kept, liveness",
+        "A replica erases a ledger that the catalogue does not have any more.";
+    HOST_1109_CATALOGUE_CHOOSES_THE_GROUP = 1109, "whole-ledger", "one-history, liveness",
+        "A replica begins a ledger again when the catalogue gives it another group.";
 }

@@ -19,6 +19,7 @@
 
 mod eventual;
 mod keyspaces;
+mod ledger;
 
 use crate::backup::{BackupError, BackupFile, CHECKSUM, CLUSTER_MAGIC, ClusterFile, Progress};
 use crate::etcd::{self, EtcdFile};
@@ -146,7 +147,7 @@ pub struct RestoredKeyspace {
     pub name: String,
     /// The names of the members that keep it.
     pub members: Vec<String>,
-    /// Its newest revision and the number of its keys, if the restored member keeps it. An eventual keyspace has the revision 0.
+    /// Its newest revision and the number of its keys, if the restored member keeps it. An eventual keyspace and a ledger have the revision 0.
     pub content: Option<(i64, u64)>,
 }
 
@@ -192,10 +193,20 @@ pub fn restore_keyspaces(
     let draft = Draft::create(&new.data_dir)?;
     let directory = DataDir::open(&draft.path).map_err(say)?;
     let mut writing = |done, all| progress(Phase::Writing, done, all);
+    let names = |ids: &[u64]| {
+        let members = new.members.iter().filter(|member| ids.contains(&member.id.0));
+        members.map(|member| member.name.clone()).collect()
+    };
+    let (mut keyspaces, mut journals) = (Vec::new(), Vec::new());
+    for ledger in &mut plan.ledgers {
+        let (entries, journal) = ledger::fill(&directory, ledger, me.id.0, &mut writing)?.unzip();
+        let (name, members) = (ledger.0.name.clone(), names(&ledger.0.members));
+        keyspaces.push(RestoredKeyspace { name, members, content: entries.map(|it| (0, it)) });
+        journals.extend(journal);
+    }
     let (view, left_out) = fill_default(&directory, &mut plan, new, &mut writing)?;
     let everybody = Membership::of(new.members.iter().map(|member| member.id));
     let mut groups = BTreeMap::from([(0, (view.applied(), everybody))]);
-    let (mut keyspaces, mut journals) = (Vec::new(), Vec::new());
     for (keyspace, file) in &mut plan.others {
         let is_mine = keyspace.members.contains(&me.id.0);
         let content = match keyspace.kind.is_leaderless() {
@@ -211,21 +222,12 @@ pub fn restore_keyspaces(
                 Some((0, eventual::fill(&directory, keyspace.id, file, &mut writing)?))
             }
         };
-        let members = new.members.iter().filter(|member| keyspace.members.contains(&member.id.0));
-        let members = members.map(|member| member.name.clone()).collect();
+        let members = names(&keyspace.members);
         keyspaces.push(RestoredKeyspace { name: keyspace.name.clone(), members, content });
     }
     let fingerprint = plan.fingerprint(view.fingerprint().value)?;
     let cluster = restored_cluster_id(&new.members, &new.cluster_token, fingerprint);
-    let members = new.members.iter().map(MemberInfo::to_member).collect();
-    listing::keep(&directory, FOUNDED, MemberList { cluster, members })?;
-    let label = Meta {
-        cluster_id: cluster,
-        member_id: me.id.0,
-        name: me.name.clone(),
-        created_by: RELEASE.to_owned(),
-        incarnation: random_incarnation().map_err(say)?,
-    };
+    let label = new_label(&directory, cluster, &me, new)?;
     begin_log(&directory, label.incarnation, groups, &journals)?;
     directory.store_meta(&label).map_err(say)?;
     let member = describe(&label, &view);
@@ -233,6 +235,24 @@ pub fn restore_keyspaces(
     drop((view, directory));
     draft.name(&new.data_dir)?;
     Ok(RestoredCluster { member, keyspaces, left_out, lowered: plan.lowered })
+}
+
+/// Records the founders of the new cluster, and returns the label for the directory of one of them.
+fn new_label(
+    directory: &DataDir,
+    cluster: u64,
+    me: &MemberInfo,
+    new: &NewMember,
+) -> Result<Meta, String> {
+    let members = new.members.iter().map(MemberInfo::to_member).collect();
+    listing::keep(directory, FOUNDED, MemberList { cluster, members })?;
+    Ok(Meta {
+        cluster_id: cluster,
+        member_id: me.id.0,
+        name: me.name.clone(),
+        created_by: RELEASE.to_owned(),
+        incarnation: random_incarnation().map_err(say)?,
+    })
 }
 
 fn describe(label: &Meta, view: &View) -> RestoredMember {
@@ -295,10 +315,13 @@ fn fill_default(
     }
     let catalogue: Vec<Keyspace> =
         plan.others.iter().map(|(keyspace, _)| keyspace.clone()).collect();
-    let is_lost = |old: &&Keyspace| !catalogue.iter().any(|keyspace| keyspace.name == old.name);
+    let ledgers = Vec::from_iter(plan.ledgers.iter().map(|(record, _)| record.clone()));
+    let old = applier.keyspaces().clone();
+    applier.restore_catalogue(catalogue, ledgers).map_err(say)?;
+    let (names, new) = (old.wholes().map(|it| &it.name), applier.keyspaces());
+    let names = names.chain(old.ledgers().map(|it| &it.name));
     let left_out =
-        applier.keyspaces().wholes().filter(is_lost).map(|old| old.name.clone()).collect();
-    applier.restore_keyspaces(catalogue).map_err(say)?;
+        names.filter(|it| new.find(it).is_none() && new.ledger(it).is_none()).cloned().collect();
     applier.begin_new_history().map_err(say)?;
     Ok((settle(applier)?, left_out))
 }

@@ -83,11 +83,13 @@ pub struct HostOptions {
 pub struct HostExtensions {
     /// The size of new files of the log, from 4 KiB to below 4 GiB.
     pub log_segment_bytes: u64,
+    /// For experiments: the names of the members whose replicas of ledgers lie.
+    pub liars: Vec<String>,
 }
 
 impl Default for HostExtensions {
     fn default() -> HostExtensions {
-        HostExtensions { log_segment_bytes: LogOptions::new(0).segment_bytes }
+        HostExtensions { log_segment_bytes: LogOptions::new(0).segment_bytes, liars: Vec::new() }
     }
 }
 

@@ -75,7 +75,7 @@ pub struct Survivor {
     pub keyspaces: Vec<RescuedKeyspace>,
     /// The names of the strong keyspaces that only other members keep, or of which this member lacks a shard.
     pub elsewhere: Vec<String>,
-    /// The names of the eventual keyspaces, which are left out: one member may lack keys and acknowledged writes.
+    /// The names of the keyspaces that are not strong, which are left out: one member may lack keys and acknowledged writes.
     pub eventual: Vec<String>,
     // The fields are dropped in their order: the copy is removed when its files are closed.
     _directory: DataDir,
@@ -153,6 +153,7 @@ impl Survivor {
                 None => elsewhere.push(keyspace.name.clone()),
             }
         }
+        eventual.extend(catalogue.ledgers().map(|ledger| ledger.name.clone()));
         let (_directory, _copy, _original) = (directory, copy, original);
         Ok(Survivor { label, keyspaces, elsewhere, eventual, _directory, _copy, _original })
     }

@@ -2,8 +2,11 @@
 
 use crate::catalogue_signal::CatalogueSignal;
 use crate::fatal::Fatal;
+use crate::ledger::{Job, Ledgers, is_ledger};
 use crate::slow::SlowLog;
 use crate::stats::Stats;
+use quorate_base::Ticket;
+use quorate_node::GroupId;
 use std::sync::Arc;
 
 /// The parts of a member that belong to no group.
@@ -20,6 +23,8 @@ pub struct Services {
     pub cuts: Arc<crate::cut::Cuts>,
     /// The leaderless keyspaces of this member.
     pub replicas: Arc<crate::replicas::Replicas>,
+    /// The ledgers of this member.
+    pub ledgers: Arc<Ledgers>,
     /// The requests between members.
     pub calls: Arc<crate::peers::calls::Calls>,
     /// The members whose disks are nearly full.
@@ -34,4 +39,22 @@ pub struct Services {
     pub sweep_budget: usize,
     /// Stops the member after an error of the engine.
     pub fatal: Fatal,
+}
+
+impl Services {
+    /// Tells the groups with journals that these writes are durable, and those before them.
+    pub fn journaled(&self, mut writes: Vec<(GroupId, Ticket)>) {
+        for (group, ticket) in writes.extract_if(.., |it| is_ledger(it.0)) {
+            self.ledgers.give(group, Job::Durable(ticket));
+        }
+        self.replicas.durable(writes);
+    }
+
+    /// Asks a group to free its journal. False if it has none.
+    pub fn trim_journal(&self, group: GroupId) -> bool {
+        if is_ledger(group) {
+            self.ledgers.give(group, Job::Trim);
+        }
+        is_ledger(group) || self.replicas.trim(group)
+    }
 }

@@ -90,12 +90,13 @@ async fn start_here(
     let flags = std::mem::replace(&mut options.members, identified.members);
     let flag_peers =
         if joins { peers::members_in_flags(&options.name, &flags) } else { Vec::new() };
-    run(options, opened, identity, listeners, flag_peers, clock).await
+    let lies = more.liars.contains(&options.name);
+    run((options, lies), opened, identity, listeners, flag_peers, clock).await
 }
 
 /// Builds the shared state of an opened member, and starts its threads.
 async fn run(
-    options: HostOptions,
+    (options, lies): (HostOptions, bool),
     opened: Opened,
     identity: Identity,
     listeners: Vec<Listener>,
@@ -114,6 +115,7 @@ async fn run(
         catalogue: Arc::default(),
         calls: Arc::new(crate::peers::calls::Calls::new(cuts.clone())),
         replicas: Arc::new(replicas::Replicas::new(cuts.clone())),
+        ledgers: Arc::default(),
         cuts,
         full_disks: Arc::default(),
         tokens: Arc::default(),
@@ -124,6 +126,7 @@ async fn run(
     });
     let (inbox, apply) = (Arc::default(), [Arc::default(), Arc::default()]);
     let (groups, restored) = share(opened, &mut dice, &apply, &inbox, &services)?;
+    let (ledgers, journals) = journals.into_iter().partition(|it| crate::ledger::is_ledger(it.0));
     services.replicas.open_all(journals, &mut log, &directory, &resources)?;
     let catalogue = groups.get(GroupId(0)).expect("every member has it");
     groups.all().iter().for_each(|group| group.quarantine.follow(catalogue.quarantine.is_wrong()));
@@ -147,11 +150,13 @@ async fn run(
         deleted_names: crate::deleted_names::DeletedNames::open(&options.data_dir),
         data_dir: options.data_dir,
         patience: options.patience,
+        lies,
         stopping: Stopping { log: Arc::default(), apply, bulk, threads },
     });
     let commit = restored.iter().find(|(id, _)| id.0 == 0).map_or(0, |(_, log)| log.commit);
     let core = start_core(core_plan(&member, restored, listeners, flag_peers)).await?;
-    start_others(&member, core, log, log_end, directory).map_err(|error| error.to_string())?;
+    start_others(&member, core, (log, log_end), directory, ledgers)
+        .map_err(|error| error.to_string())?;
     Ok(replayed(Host { member, group: catalogue }, commit).await)
 }
 
@@ -225,12 +230,14 @@ fn share(
 fn start_others(
     member: &Arc<Member>,
     core: Thread,
-    log: Log,
-    end: LogEnd,
+    (log, end): (Log, LogEnd),
     directory: Arc<DataDir>,
+    journals: replicas::Journals,
 ) -> std::io::Result<()> {
     let Member { stopping, services, .. } = &**member;
     let replicas = crate::replica_thread::Thread::new(member.clone(), Clock::start());
+    let parts = (member.clone(), directory.clone());
+    let ledgers = move || crate::ledger_thread::run(parts.0, parts.1, journals);
     let threads = vec![
         ("core", core),
         ("apply", stopping.apply[0].start("apply", services.clone())?),
@@ -239,6 +246,7 @@ fn start_others(
         ("log", log_writer::start(member, log, end, directory.clone())?),
         ("catalogue", catalogue::start(member.clone(), directory)?),
         ("replicas", quorate_env::thread("replicas", move || replicas.run())?),
+        ("ledgers", quorate_env::thread("ledgers", ledgers)?),
     ];
     *stopping.threads.lock().expect("no holder of this lock panics") = threads;
     Ok(())
@@ -299,6 +307,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
         inbox: shared.inbox.clone(),
         groups: shared.groups.clone(),
         replicas: shared.replicas.clone(),
+        ledgers: services.ledgers.clone(),
         full_disks: services.full_disks.clone(),
         calls: services.calls.clone(),
         gossip,

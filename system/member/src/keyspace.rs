@@ -16,7 +16,7 @@ use crate::route::forward::Keeper;
 use crate::service::Service;
 use http::{HeaderValue, Request};
 use quorate_host::{GroupId, View};
-use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings};
+use quorate_store::{DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings, LedgerRecord};
 use quorate_wire::KEYSPACE_METADATA;
 use quorate_wire::etcd::calls::Rpc;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ use std::sync::{Arc, Mutex};
 use tonic::Status;
 
 /// Calls that concern the whole cluster. A keyspace in their metadata has no effect.
-const OF_THE_CLUSTER: [&str; 13] = [
+const OF_THE_CLUSTER: [&str; 14] = [
     "/etcdserverpb.Auth/",
     "/etcdserverpb.Cluster/",
     "/etcdserverpb.Maintenance/Downgrade",
@@ -36,6 +36,7 @@ const OF_THE_CLUSTER: [&str; 13] = [
     "/quorate.v1.Ids/",
     "/quorate.v1.Keyspace/",
     "/quorate.v1.Laboratory/",
+    "/quorate.v1.LedgerOperator/",
     "/quorate.v1.Monitor/",
     "/quorate.v1.Placement/",
 ];
@@ -207,6 +208,18 @@ pub fn visible<'a>(
     Ok(keyspace.filter(|_| is_allowed))
 }
 
+/// The same as [`visible`], for a ledger.
+pub fn visible_ledger<'a>(
+    service: &Service,
+    known: &Known,
+    catalogue: &'a View,
+    name: &str,
+) -> Result<Option<&'a LedgerRecord>, Status> {
+    let ledger = catalogue.keyspaces().ledger(name);
+    let is_allowed = service.may_enter(known, catalogue, ledger.map_or(0, |found| found.id))?;
+    Ok(ledger.filter(|_| is_allowed))
+}
+
 /// Whether a caller may learn the name of a keyspace, or of one of its shards.
 pub fn may_name(service: &Service, known: &Known, catalogue: &View, name: &str) -> bool {
     let whole = name.split_once('#').map_or(name, |(whole, _)| whole);
@@ -215,7 +228,7 @@ pub fn may_name(service: &Service, known: &Known, catalogue: &View, name: &str) 
 
 /// The answer for a keyspace that is not [`visible`]. Only the audit log says whether it exists.
 pub fn unseen(catalogue: &View, name: &str) -> Status {
-    if catalogue.keyspaces().find(name).is_some() {
+    if catalogue.keyspaces().find(name).is_some() || catalogue.keyspaces().ledger(name).is_some() {
         audit::note_refusal();
     }
     unknown_keyspace(name)

@@ -22,6 +22,7 @@ impl Expects {
             "Data" => &["Get", "Scan", "Watch", "History", "NewOperationId"],
             "Config" => &["Get", "List", "History", "Diff", "Watch"],
             "Discovery" => &["List", "Resolve", "Watch"],
+            "Ledger" => &["Get", "Follow", "Prove", "File", "Describe"],
             "Ids" => &["Next", "GetLayout"],
             "Streams" => &["Read", "Subscribe", "List", "ListGroups", "GetSnapshot", "GetTracking"],
             _ => return None,

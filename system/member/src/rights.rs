@@ -107,6 +107,10 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::LockLock => Needs::Keys,
         Rpc::LockUnlock | Rpc::ElectionCampaign | Rpc::ElectionProclaim => Needs::Keys,
         Rpc::ElectionLeader | Rpc::ElectionObserve | Rpc::ElectionResign => Needs::Keys,
+        Rpc::LedgerAppend | Rpc::LedgerGet | Rpc::LedgerFollow | Rpc::LedgerFile => Needs::Keys,
+        // Any permission in the ledger.
+        Rpc::LedgerProve | Rpc::LedgerDescribe => Needs::User,
+        Rpc::LedgerOperatorInstruct => Needs::Root,
         _ => Needs::Root,
     }
 }
@@ -119,6 +123,7 @@ pub fn is_long(rpc: Rpc) -> bool {
         Rpc::KvRangeStream
             | Rpc::WatchWatch
             | Rpc::StreamsSubscribe
+            | Rpc::LedgerFollow
             | Rpc::DataScan
             | Rpc::CutBegin
             | Rpc::CutScan

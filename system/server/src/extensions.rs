@@ -30,6 +30,8 @@ pub struct Extensions {
     pub dashboard: bool,
     /// The local cluster whose members `quorate.v1.Faults` may break.
     pub local_cluster: Option<LocalCluster>,
+    /// The ledger that gets the checkpoints of the audit log; empty for none.
+    pub audit_ledger: String,
     /// The options of the log and of what else the host runs.
     pub host: HostExtensions,
 }
@@ -47,6 +49,7 @@ impl Default for Extensions {
             laboratory: None,
             dashboard: true,
             local_cluster: None,
+            audit_ledger: String::new(),
             host: HostExtensions::default(),
         }
     }

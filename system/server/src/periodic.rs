@@ -6,6 +6,7 @@ use quorate_base::{Instant, NodeId};
 use quorate_host::Host;
 use quorate_member::placement;
 use quorate_member::service::Service;
+use quorate_services::ledger;
 use quorate_store::{Action, AutoCompactor, MemberPlaceChange, Retention};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -85,7 +86,9 @@ pub async fn run(
     let state = async { tokio::join!(space, full_disk, compact, compare, downgrade, retention) };
     let consul = quorate_faces::consul::run(service, &extensions.consul);
     let shards = quorate_services::shards::upkeep::run(service);
-    let services = async { tokio::join!(redis, discovery, consul, shards) };
+    let anchors = ledger::upkeep::anchor_audit_log(service, &extensions.audit_ledger);
+    let ledgers = ledger::upkeep::run(service);
+    let services = async { tokio::join!(redis, discovery, consul, shards, ledgers, anchors) };
     quorate_env::spawn(answer_members(service.clone()));
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);
 }
@@ -142,6 +145,8 @@ async fn answer_members(service: Arc<Service>) {
             if let Some(response) =
                 quorate_services::monitor::peers::respond(&service, &call.request).await
             {
+                call.respond(response);
+            } else if let Some(response) = ledger::peers::respond(&service, &call.request).await {
                 call.respond(response);
             } else if quorate_member::space::take_report(&service.host, &call.request) {
                 call.respond(Default::default());

@@ -11,6 +11,7 @@
 //! - **Ids.** Worker numbers and their reserved time are a record of group 0. A member makes ids without the log while its reservation lasts.
 //! - **Shards** are strong keyspaces that belong together. The coordinator is `async` code over one trait, which `shards/reach.rs` implements.
 //!   `shards/upkeep.rs` resolves old locks, moves keys and spreads leaders.
+//! - **Ledgers** run in the host. [`ledger`] serves their calls from published states, and keeps their records in the catalogue.
 //! - **Placement.** The leader of group 0 moves the keyspaces whose members differ from those that zones and weights choose (`admin/rebalance.rs`).
 //! - **Corruption.** `condition/corruption.rs` decides when members compare their states, raises the alarm, and takes a wrong member out of service.
 //!
@@ -28,6 +29,7 @@ pub mod configuration;
 pub mod cut;
 pub mod discovery;
 pub mod ids;
+pub mod ledger;
 pub mod monitor;
 pub mod mutants;
 pub mod shards;

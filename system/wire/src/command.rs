@@ -27,24 +27,33 @@ pub const CALLED: u8 = 0x11;
 
 /// The byte before the action of an [`Effect::Reclaim`]. No action begins with it.
 const RECLAIM: u8 = 32;
+/// The first bytes of [`Effect::PutLedger`] and [`Effect::DeleteLedger`].
+const PUT_LEDGER: u8 = 33;
+const DELETE_LEDGER: u8 = 34;
 
 /// Encodes a command as the payload of a log entry.
 pub fn encode(command: &Command) -> Bytes {
-    encode_parts(command.id, &command.caller, &[], &command.action)
+    encode_parts(command.id, &command.caller, &[], Some(&command.action))
 }
 
 /// Encodes any entry. An [`Effect::Action`] has the bytes of its [`Command`].
 pub fn encode_proposal(Proposal { id, caller, effect, .. }: &Proposal) -> Bytes {
     match effect {
-        Effect::Action(action) => encode_parts(*id, caller, &[], action),
-        Effect::Reclaim(action) => encode_parts(*id, caller, &[RECLAIM], action),
+        Effect::Action(action) => encode_parts(*id, caller, &[], Some(action)),
+        Effect::Reclaim(action) => encode_parts(*id, caller, &[RECLAIM], Some(action)),
+        Effect::PutLedger(record) => {
+            encode_parts(*id, caller, &[vec![PUT_LEDGER], record.encode()].concat(), None)
+        }
+        Effect::DeleteLedger(ledger) => {
+            encode_parts(*id, caller, &[&[DELETE_LEDGER][..], &ledger.to_be_bytes()].concat(), None)
+        }
         other => unreachable!("{other:?} has no format"),
     }
 }
 
-fn encode_parts(id: OpId, caller: &Caller, effect: &[u8], action: &Action) -> Bytes {
+fn encode_parts(id: OpId, caller: &Caller, effect: &[u8], action: Option<&Action>) -> Bytes {
     let has_caller = *caller != Caller::default();
-    let mut out = BytesMut::with_capacity(64 + size_hint(action));
+    let mut out = BytesMut::with_capacity(64 + action.map_or(0, size_hint));
     out.put_u8(if has_caller { CALLED } else { PLAIN });
     put_u64(&mut out, id.origin);
     put_u64(&mut out, id.seq);
@@ -53,7 +62,7 @@ fn encode_parts(id: OpId, caller: &Caller, effect: &[u8], action: &Action) -> By
         put_caller(&mut out, caller);
     }
     out.put_slice(effect);
-    put_action(&mut out, action);
+    action.into_iter().for_each(|action| put_action(&mut out, action));
     out.freeze()
 }
 
@@ -72,11 +81,21 @@ pub fn decode_proposal(payload: &Bytes) -> Read<Proposal> {
     let has_caller = payload.first() == Some(&CALLED);
     let id = get_id(&mut input)?;
     let caller = if has_caller { get_caller(&mut input)? } else { Caller::default() };
-    let effect = if input.first() == Some(&RECLAIM) {
-        get_u8(&mut input, "effect")?;
-        Effect::Reclaim(get_action(&mut input)?)
-    } else {
-        Effect::Action(get_action(&mut input)?)
+    let malformed = Malformed { what: "ledger" };
+    let effect = match input.first() {
+        Some(&RECLAIM) => {
+            get_u8(&mut input, "effect")?;
+            Effect::Reclaim(get_action(&mut input)?)
+        }
+        Some(&PUT_LEDGER) => {
+            let record = quorate_store::LedgerRecord::decode(&std::mem::take(&mut input)[1..]);
+            Effect::PutLedger(Box::new(record.ok_or(malformed)?))
+        }
+        Some(&DELETE_LEDGER) => {
+            let id = std::mem::take(&mut input)[1..].try_into().map_err(|_| malformed)?;
+            Effect::DeleteLedger(u64::from_be_bytes(id))
+        }
+        _ => Effect::Action(get_action(&mut input)?),
     };
     finish(&input, "command: bytes after its end")?;
     Ok(Proposal::new(id, caller, effect))

@@ -4,8 +4,8 @@ use super::*;
 use quorate_base::Dice;
 use quorate_store::{
     Compare, CompareResult, CompareTarget, Delete, KeyRange, KeyspaceChange, KeyspaceKind,
-    KeyspaceSettings, KeyspaceSettingsChange, MemberPlaceChange, Put, Range, SortOrder, SortTarget,
-    Txn, TxnOp,
+    KeyspaceSettings, KeyspaceSettingsChange, LedgerRecord, MemberPlaceChange, Put, Range,
+    SortOrder, SortTarget, Txn, TxnOp,
 };
 
 fn some_bytes(dice: &mut Dice) -> Bytes {
@@ -163,6 +163,23 @@ fn a_reclaim_has_a_fixed_format_and_is_no_command() {
     assert_eq!(&payload[..], [0x10, 1, 2, 2, 32, 30, 7]);
     assert_eq!(decode_proposal(&payload), Ok(reclaim));
     assert!(decode(&payload).is_err());
+}
+
+#[test]
+fn the_changes_of_ledgers_have_a_fixed_format() {
+    let (id, mut record) = (OpId { origin: 1, seq: 2, floor: 2 }, LedgerRecord::default());
+    (record.id, record.version, record.group, record.members) = (3, 4, 5, vec![9]);
+    (record.name, record.policy, record.settings.max_keys) = ("a".into(), "keys".into(), 7);
+    let numbers = [3, 4, 5, 0, 0, 7, 0, 1, 1, 9].map(u64::to_be_bytes).concat();
+    for (effect, bytes) in [
+        (Effect::PutLedger(Box::new(record)), [&[33, 1], &numbers[..], b"akeys"].concat()),
+        (Effect::DeleteLedger(3), vec![34, 0, 0, 0, 0, 0, 0, 0, 3]),
+    ] {
+        let proposal = Proposal::new(id, Command::new(id, Action::HistoryId(7)).caller, effect);
+        let payload = encode_proposal(&proposal);
+        assert_eq!(payload, [&[0x10, 1, 2, 2], &bytes[..]].concat());
+        assert_eq!(decode_proposal(&payload), Ok(proposal));
+    }
 }
 
 #[test]

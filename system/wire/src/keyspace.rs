@@ -3,6 +3,19 @@
 use crate::native::v1 as pb;
 use quorate_store::{Conflicts, KeyspaceKind, KeyspaceSettings, KeyspaceSettingsChange};
 
+impl pb::KeyspaceKind {
+    /// The number of `KEYSPACE_KIND_LEDGER`. This enum is closed, so it has no variant for it.
+    pub const LEDGER: i32 = quorate_store::GroupKind::Ledger as i32;
+}
+
+impl pb::KeyspaceInfo {
+    /// True for a ledger.
+    #[must_use]
+    pub fn is_ledger(&self) -> bool {
+        self.kind == pb::KeyspaceKind::LEDGER
+    }
+}
+
 impl From<KeyspaceKind> for pb::KeyspaceKind {
     fn from(kind: KeyspaceKind) -> pb::KeyspaceKind {
         match kind {

@@ -53,7 +53,7 @@ pub fn command(directory: &Path, line: &str) -> Command {
             command.env_remove(name);
         }
     }
-    command.envs([SMALL_SEGMENTS]);
+    command.envs([SMALL_SEGMENTS]).env("XDG_STATE_HOME", directory);
     command
 }
 

@@ -14,6 +14,9 @@ use crate::support::SMALL_SEGMENTS;
 /// The shell prints this and the exit code after each command.
 const END: &str = "<end of the command>";
 
+/// The pages that need five members.
+const LEDGERS: [&str; 2] = ["docs/build/ledgers.md", "docs/operate/ledgers.md"];
+
 /// The commands of a page, each with the lines that it prints.
 fn commands(page: &str) -> Vec<(String, Vec<&str>)> {
     let mut commands: Vec<(String, Vec<&str>)> = Vec::new();
@@ -66,6 +69,7 @@ fn run(page: &str, directory: &Path, base: u16) -> Vec<String> {
     let mut shell = Command::new("timeout");
     shell.args(["300", "bash", "-c", &format!("exec 2>&1\n{}", script.collect::<String>())]);
     shell.current_dir(directory).stdin(Stdio::null()).env_clear().envs([SMALL_SEGMENTS]);
+    shell.env("XDG_STATE_HOME", directory);
     shell.env("PATH", format!("{}:{}", program.display(), std::env::var("PATH").unwrap()));
     let output = String::from_utf8(shell.output().unwrap().stdout).unwrap();
     let (mut rest, mut wrong) = (output.as_str(), Vec::new());
@@ -93,6 +97,7 @@ fn the_commands_of_the_manual_print_what_it_shows() {
     let mut pages = vec!["README.md".to_owned(), "docs/start/tour.md".to_owned()];
     pages.extend(links.filter(|link| link.starts_with("build/")).map(|it| format!("docs/{it}")));
     assert_eq!(pages.len() - 2, std::fs::read_dir(root.join("docs/build")).unwrap().count());
+    pages.retain(|page| page != LEDGERS[0]);
     let (directory, base) = (tempfile::tempdir().unwrap(), base_port());
     let _up = Up::again(directory.path(), &format!("--redis --consul --base-port {base}"));
     std::os::unix::fs::symlink(root.join("examples"), directory.path().join("examples")).unwrap();
@@ -101,6 +106,17 @@ fn the_commands_of_the_manual_print_what_it_shows() {
         let differences = run(&read(&page), directory.path(), base);
         wrong.extend(differences.into_iter().map(|it| format!("{page}: {it}")));
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+}
+
+#[test]
+#[ignore = "needs curl and jq"]
+fn the_commands_for_ledgers_print_what_the_manual_shows() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let pages = LEDGERS.map(|page| std::fs::read_to_string(root.join(page)).unwrap()).concat();
+    let (directory, base) = (tempfile::tempdir().unwrap(), base_port());
+    let _up = Up::again(directory.path(), &format!("--nodes 5 --base-port {base}"));
+    let wrong = run(&pages, directory.path(), base);
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 

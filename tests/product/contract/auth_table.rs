@@ -51,6 +51,10 @@ pub fn takes(rpc: Rpc) -> Takes {
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataScan => Takes::Rights,
         Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch | Rpc::DataHistory => Takes::Rights,
         Rpc::IdsNext | Rpc::IdsGetLayout => Takes::User,
+        // The requests name no ledger. `services::ledger` tests the rights in one.
+        Rpc::LedgerAppend | Rpc::LedgerGet | Rpc::LedgerFollow | Rpc::LedgerFile => Takes::User,
+        Rpc::LedgerProve | Rpc::LedgerDescribe => Takes::User,
+        Rpc::LedgerOperatorInstruct => Takes::Rights,
         Rpc::IdsSetLayout | Rpc::RedisExecute => Takes::Rights,
         Rpc::ConfigSet | Rpc::ConfigRollback | Rpc::ConfigRelease => Takes::Rights,
         Rpc::ConfigDelete => Takes::Rights,
@@ -151,6 +155,7 @@ pub async fn call(client: &Client, rpc: Rpc) -> Result<(), Status> {
         Rpc::RedisExecute => crate::redis::execute(client, "GET t/k").await.map(drop),
         _ if rpc.path().contains(".Config/") => crate::services::config::call(client, rpc).await,
         _ if rpc.path().contains(".Streams/") => crate::services::streams::call(client, rpc).await,
+        _ if rpc.path().contains(".Ledger") => crate::services::ledger::call(client, rpc).await,
         other => cluster(client, other).await,
     }
 }

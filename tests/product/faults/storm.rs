@@ -105,6 +105,12 @@ fn eventual_keyspaces_keep_what_was_acknowledged_and_replicas_agree() {
 }
 
 #[test]
+fn a_ledger_keeps_one_history_while_a_replica_lies() {
+    let judges = ["served", "kept", "one-history", "fresh", "followed"];
+    rage("ledger-", 20, &["--kind=ledger", "--rate=100"], &judges);
+}
+
+#[test]
 fn the_faults_that_must_be_named_break_no_promise() {
     let faults = ["clock-step", "full-disk", "bad-clients", "older-copy", "freeze"];
     let named = format!("--faults={}", faults.join(","));

@@ -1,5 +1,5 @@
-//! Discovery, Consul's API, DNS, configuration, ids, event streams, semaphores, barriers and latches, on real
-//! processes.
+//! Discovery, Consul's API, DNS, configuration, ids, event streams, ledgers, semaphores, barriers and latches, on
+//! real processes.
 
 pub mod config;
 pub mod consul;
@@ -7,6 +7,7 @@ pub mod discovery;
 pub mod dns;
 pub mod gateway;
 pub mod ids;
+pub mod ledger;
 pub mod mock;
 mod restore;
 pub mod shell;

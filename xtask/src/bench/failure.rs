@@ -84,3 +84,8 @@ pub fn rpc_failure(action: impl Into<String>) -> impl FnOnce(tonic::Status) -> F
     let action = action.into();
     move |status| Failure::Rpc { action, status: Box::new(status) }
 }
+
+/// Makes a failure of any other error.
+pub fn wrong(error: impl std::fmt::Display) -> Failure {
+    Failure::Wrong(error.to_string())
+}

@@ -23,6 +23,7 @@
 mod access;
 mod binaries;
 mod cluster;
+mod cometbft;
 mod connection;
 mod cpu;
 mod dataset;
@@ -30,6 +31,7 @@ mod durability;
 mod failure;
 mod gateway;
 mod gateway_faults;
+mod ledger;
 mod lines;
 mod load;
 mod null_server;
@@ -66,6 +68,8 @@ enum Command {
     Streams(streams::StreamsArguments),
     /// Measure the gateway against HAProxy, Traefik, Caddy and the cache of nginx.
     Gateway(gateway::GatewayArguments),
+    /// Measure a ledger against CometBFT.
+    Ledger(ledger::LedgerArguments),
     /// Answer every call of the key-value service with an empty message (the `null` lines start this themselves).
     #[command(hide = true)]
     NullServer,
@@ -140,6 +144,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         Command::Redis(arguments) => redis::run(arguments)?,
         Command::Streams(arguments) => streams::run(arguments)?,
         Command::Gateway(arguments) => gateway::run(arguments)?,
+        Command::Ledger(arguments) => ledger::run(arguments)?,
         Command::Instance { port, millis } => gateway_faults::instance(*port, *millis)?,
         Command::NullServer => null_server::serve()?,
     }

@@ -7,7 +7,7 @@
 use super::cluster::free_ports;
 use super::cpu;
 use super::failure::{Failure, Result, io_failure};
-use super::server::Server;
+use super::server::{Server, member_flags};
 use clap::Args;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
@@ -103,19 +103,8 @@ fn redis(directory: &Path, port: u16) -> Result<Server> {
 
 /// The command for a cluster of one member, with its ports for clients and peers.
 pub fn lone_member(binary: &Path, directory: &Path, ports: [u16; 2]) -> Command {
-    let url = |port: u16| format!("http://127.0.0.1:{port}");
-    let (client, peer) = (url(ports[0]), url(ports[1]));
     let mut command = Command::new(binary);
-    command.args([
-        "serve".to_owned(),
-        "--name=n1".to_owned(),
-        format!("--data-dir={}", directory.join("quorate").display()),
-        format!("--listen-client-urls={client}"),
-        format!("--advertise-client-urls={client}"),
-        format!("--listen-peer-urls={peer}"),
-        format!("--initial-advertise-peer-urls={peer}"),
-        format!("--initial-cluster=n1={peer}"),
-    ]);
+    command.args(member_flags(0, ports[0], &ports[1..], &directory.join("quorate")));
     command
 }
 

@@ -56,3 +56,19 @@ impl Server {
         Ok(())
     }
 }
+
+/// The arguments of `quorate` for member `node` of a cluster with these ports for peers.
+pub fn member_flags(node: usize, port: u16, peers: &[u16], data: &Path) -> Vec<String> {
+    let url = |port: u16| format!("http://127.0.0.1:{port}");
+    let all = peers.iter().enumerate().map(|(node, port)| format!("n{node}={}", url(*port)));
+    vec![
+        "serve".to_owned(),
+        format!("--name=n{node}"),
+        format!("--data-dir={}", data.display()),
+        format!("--listen-client-urls={}", url(port)),
+        format!("--advertise-client-urls={}", url(port)),
+        format!("--listen-peer-urls={}", url(peers[node])),
+        format!("--initial-advertise-peer-urls={}", url(peers[node])),
+        format!("--initial-cluster={}", Vec::from_iter(all).join(",")),
+    ]
+}

@@ -6,6 +6,7 @@
 
 use super::cluster::{free_ports, lazy_channel};
 use super::failure::{Failure, Result, file_failure, io_failure, rpc_failure};
+use super::server::member_flags;
 use clap::Args;
 use prost::Message;
 use quorate_wire::native::v1 as pb;
@@ -158,28 +159,14 @@ fn flags(
     data: &Path,
 ) -> Result<Vec<String>> {
     let (address, peer) = (format!("127.0.0.1:{port}"), format!("127.0.0.1:{}", peers[node]));
-    let list = |each: &dyn Fn(usize, u16) -> String| {
-        peers.iter().enumerate().map(|(node, port)| each(node, *port)).collect::<Vec<_>>().join(",")
-    };
     Ok(match system {
         System::Umadb => {
             vec![format!("--listen={address}"), format!("--db-path={}", data.display())]
         }
-        System::QuorateAlone | System::Quorate => vec![
-            "serve".to_owned(),
-            format!("--name=n{node}"),
-            format!("--data-dir={}", data.display()),
-            format!("--listen-client-urls=http://{address}"),
-            format!("--advertise-client-urls=http://{address}"),
-            format!("--listen-peer-urls=http://{peer}"),
-            format!("--initial-advertise-peer-urls=http://{peer}"),
-            format!(
-                "--initial-cluster={}",
-                list(&|n, port| format!("n{n}=http://127.0.0.1:{port}"))
-            ),
-        ],
+        System::QuorateAlone | System::Quorate => member_flags(node, port, peers, data),
         System::Nats => {
-            let routes = list(&|_, port| format!("\"nats://127.0.0.1:{port}\""));
+            let routes = peers.iter().map(|port| format!("\"nats://127.0.0.1:{port}\""));
+            let routes = Vec::from_iter(routes).join(",");
             let settings = format!(
                 "server_name: n{node}\nlisten: \"{address}\"\njetstream {{ store_dir: {data:?}, sync_interval: always }}\n\
                  cluster {{ name: bench, listen: \"{peer}\", routes: [{routes}] }}\n"

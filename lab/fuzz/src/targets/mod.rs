@@ -6,6 +6,7 @@ mod flags;
 mod gateway;
 mod gossip;
 mod histories;
+mod ledger;
 mod model;
 mod network;
 mod redis;
@@ -26,6 +27,8 @@ pub const TARGETS: &[Target] = &[
     network::CLIENT_REQUEST,
     redis::REDIS_REQUESTS,
     eventual::EVENTUAL_MESSAGE,
+    ledger::LEDGER_MESSAGE,
+    ledger::LEDGER_FILE,
     shards::SHARD_CALLS,
     store::MEMBERSHIP,
     store::APPLY,

@@ -140,7 +140,7 @@ impl<E: Engine> Replica<E> {
     }
 
     /// The key that the roster has for this replica.
-    fn key(&self) -> Option<&PrivateKey> {
+    pub fn key(&self) -> Option<&PrivateKey> {
         let public = self.policy.epoch().roster.keys().get(&self.id)?;
         self.keys.iter().find(|key| key.public() == public)
     }

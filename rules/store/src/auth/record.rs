@@ -165,7 +165,7 @@ impl<E: Engine> Applier<E> {
         caller: &Caller,
         change: &AuthChange,
     ) -> Result<Answer, ReadError> {
-        if let Some(id) = change.keyspace().filter(|id| self.keyspaces.get(*id).is_none()) {
+        if let Some(id) = change.keyspace().filter(|id| !self.keyspaces.has(*id)) {
             return Err(StoreError::KeyspaceNotFound { id }.into());
         }
         let dirty = Arc::make_mut(&mut self.auth).change(caller, change);

@@ -14,12 +14,14 @@ pub enum GroupKind {
     Eventual = 2,
     /// See [`KeyspaceKind::Causal`].
     Causal = 3,
+    /// Entries that replicas agree on although some of them may lie. Its record is a [`LedgerRecord`](super::LedgerRecord).
+    Ledger = 4,
 }
 
 impl GroupKind {
     /// The kind with this number.
     pub fn from_number(number: u8) -> Option<GroupKind> {
-        [GroupKind::Strong, GroupKind::Eventual, GroupKind::Causal]
+        [GroupKind::Strong, GroupKind::Eventual, GroupKind::Causal, GroupKind::Ledger]
             .into_iter()
             .find(|kind| *kind as u8 == number)
     }
@@ -30,13 +32,14 @@ impl GroupKind {
             GroupKind::Strong => Some(KeyspaceKind::Strong),
             GroupKind::Eventual => Some(KeyspaceKind::Eventual),
             GroupKind::Causal => Some(KeyspaceKind::Causal),
+            GroupKind::Ledger => None,
         }
     }
 
     /// True if the keyspace has replicas with journals, whose owners a [layout](super::Keyspace::layout) names. Otherwise it is one consensus group.
     pub fn is_leaderless(self) -> bool {
         match self {
-            GroupKind::Strong => false,
+            GroupKind::Strong | GroupKind::Ledger => false,
             GroupKind::Eventual | GroupKind::Causal => true,
         }
     }
@@ -47,6 +50,7 @@ impl GroupKind {
             GroupKind::Strong => "strong",
             GroupKind::Eventual => "eventual",
             GroupKind::Causal => "causal",
+            GroupKind::Ledger => "ledger",
         }
     }
 
@@ -56,6 +60,7 @@ impl GroupKind {
             GroupKind::Strong => KEYSPACE_LEVEL,
             GroupKind::Eventual => EVENTUAL_LEVEL,
             GroupKind::Causal => CAUSAL_LEVEL,
+            GroupKind::Ledger => 11,
         }
     }
 }

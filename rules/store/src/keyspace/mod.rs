@@ -6,9 +6,10 @@
 //! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same catalogue.
 //!
 //! This file has the types. `kind.rs` has the kinds, `settings.rs` what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
-//! the format of a keyspace on disk, `shards.rs` the records of sharded keyspaces, and `member_place.rs` what placement knows of a member.
+//! the format of a keyspace on disk, `shards.rs` the records of sharded keyspaces, `ledgers.rs` those of ledgers, and `member_place.rs` what placement knows of a member.
 
 mod kind;
+mod ledgers;
 mod member_place;
 mod moves;
 mod partitions;
@@ -18,6 +19,7 @@ mod shards;
 mod table;
 
 pub use kind::{GroupKind, KeyspaceKind};
+pub use ledgers::{LedgerRecord, MAX_LEDGERS};
 pub use member_place::{MAX_WEIGHT, MAX_ZONE_BYTES, MemberPlace, MemberPlaceChange};
 pub use moves::{FormerMember, Stage};
 pub use settings::{Conflicts, EventualError, KeyspaceSettings, KeyspaceSettingsChange};

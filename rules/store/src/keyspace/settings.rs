@@ -120,7 +120,7 @@ impl fmt::Display for EventualError {
             EventualError::NoReadReplicas => f.write_str("only a strong keyspace has read replicas: every replica of this kind answers reads, so raise the number of replicas"),
             EventualError::Used { name } => write!(
                 f,
-                "keyspace {name:?} is eventual or causal, which the older version cannot read: delete it first"
+                "keyspace {name:?} is eventual, causal or a ledger, which the older version cannot read: delete it first"
             ),
         }
     }
@@ -147,7 +147,7 @@ impl KeyspaceSettings {
     }
 
     /// These settings after a change.
-    pub(super) fn with(&self, change: &KeyspaceSettingsChange) -> KeyspaceSettings {
+    pub fn with(&self, change: &KeyspaceSettingsChange) -> KeyspaceSettings {
         KeyspaceSettings {
             replicas: change.replicas.unwrap_or(self.replicas),
             max_bytes: change.max_bytes.unwrap_or(self.max_bytes),

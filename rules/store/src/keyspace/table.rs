@@ -1,9 +1,11 @@
 //! The catalogue as a table in memory and on disk, and its changes.
 
+use super::ledgers::LEDGER;
 use super::record::{decode, encode};
 use super::{
-    DEFAULT_KEYSPACE, EventualError, Keyspace, KeyspaceChange, KeyspaceSettingsChange,
-    MAX_KEYSPACE_NAME, MAX_KEYSPACES, MemberPlace, READ_REPLICA_LEVEL, split_shard_name,
+    DEFAULT_KEYSPACE, EventualError, GroupKind, Keyspace, KeyspaceChange, KeyspaceSettingsChange,
+    LedgerRecord, MAX_KEYSPACE_NAME, MAX_KEYSPACES, MemberPlace, READ_REPLICA_LEVEL,
+    split_shard_name,
 };
 use crate::applier::Applier;
 use crate::downgrade::{KEYSPACE_LEVEL, PARTITION_LEVEL, PLACE_LEVEL};
@@ -22,7 +24,9 @@ pub struct Keyspaces {
     /// The ids by name.
     names: BTreeMap<String, u64>,
     /// The highest id that was ever used.
-    last_id: u64,
+    pub(super) last_id: u64,
+    /// The ledgers by id. No other method than those for ledgers returns them.
+    pub(super) ledgers: BTreeMap<u64, LedgerRecord>,
     /// See [`Keyspaces::adopted`].
     pub(super) adopted: u64,
     /// The places of members that differ from the default one.
@@ -58,7 +62,24 @@ impl Keyspaces {
 
     /// True for the id of a keyspace that was deleted. An id that was never used may belong to a keyspace that this state does not know yet.
     pub fn is_deleted(&self, id: u64) -> bool {
-        id != 0 && id <= self.last_id && !self.all.contains_key(&id)
+        id != 0 && id <= self.last_id && !self.has(id)
+    }
+
+    /// True if a keyspace of any kind has this id.
+    pub(crate) fn has(&self, id: u64) -> bool {
+        self.all.contains_key(&id) || self.ledgers.contains_key(&id)
+    }
+
+    /// Checks the name of a new keyspace of any kind.
+    ///
+    /// # Errors
+    /// It is not valid, or it is taken.
+    pub fn check_new_name(&self, name: &str) -> Result<(), StoreError> {
+        check_name(name)?;
+        match self.find(name).is_some() || self.ledger(name).is_some() {
+            true => Err(StoreError::KeyspaceExists { name: name.to_owned() }),
+            false => Ok(()),
+        }
     }
 
     /// True if there is a keyspace, or was one.
@@ -98,6 +119,9 @@ impl Keyspaces {
         };
         if let Some(keyspace) = self.all().find(is_unreadable) {
             return Err(EventualError::Used { name: keyspace.name.clone() }.into());
+        }
+        if let Some(ledger) = self.ledgers().find(|_| level < GroupKind::Ledger.level()) {
+            return Err(EventualError::Used { name: ledger.name.clone() }.into());
         }
         if level < PLACE_LEVEL && self.all().any(|keyspace| keyspace.number > 0) {
             return Err(StoreError::KeyspacesMoved);
@@ -233,7 +257,7 @@ impl Keyspaces {
             None => check_name(&keyspace.name)?,
         }
         keyspace.check_settings()?;
-        if self.find(&keyspace.name).is_some() {
+        if self.find(&keyspace.name).is_some() || self.ledger(&keyspace.name).is_some() {
             return Err(StoreError::KeyspaceExists { name: keyspace.name });
         }
         if self.all.len() >= MAX_KEYSPACES {
@@ -282,6 +306,10 @@ impl Keyspaces {
                     let place = MemberPlace::decode(&value).ok_or_else(broken)?;
                     keyspaces.places.insert(layout::read_u64(&key, 2), place);
                 }
+                10 if key[1] == LEDGER => {
+                    let ledger = LedgerRecord::decode(&value).ok_or_else(broken)?;
+                    keyspaces.ledgers.insert(ledger.id, ledger);
+                }
                 _ => return Err(broken()),
             }
         }
@@ -323,11 +351,27 @@ impl<E: Engine> Applier<E> {
     /// # Errors
     /// An id or a name is invalid or taken, or the engine fails.
     pub fn restore_keyspaces(&mut self, restored: Vec<Keyspace>) -> Result<(), ReadError> {
+        self.restore_catalogue(restored, Vec::new())
+    }
+
+    /// Does the same as [`Applier::restore_keyspaces`], with ledgers too.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn restore_catalogue(
+        &mut self,
+        restored: Vec<Keyspace>,
+        ledgers: Vec<LedgerRecord>,
+    ) -> Result<(), ReadError> {
         self.forget_cluster()?;
+        for ledger in ledgers {
+            self.keyspaces.check_new_name(&ledger.name)?;
+            self.store_ledger(ledger.id, Some(ledger))?;
+        }
         let mut keyspaces = Keyspaces::clone(&self.keyspaces);
         for keyspace in restored {
             check_name(if keyspace.is_sharded() { keyspace.shard().0 } else { &keyspace.name })?;
-            let is_taken = keyspaces.get(keyspace.id).or(keyspaces.find(&keyspace.name)).is_some();
+            let is_taken = keyspaces.has(keyspace.id) || keyspaces.find(&keyspace.name).is_some();
             if is_taken || keyspace.id == 0 {
                 return Err(StoreError::KeyspaceExists { name: keyspace.name }.into());
             }
@@ -341,7 +385,7 @@ impl<E: Engine> Applier<E> {
         }
         self.keyspaces = Arc::new(keyspaces);
         let keyspaces = self.keyspaces.clone();
-        Ok(self.forget_permissions(|id| keyspaces.get(id).is_none())?)
+        Ok(self.forget_permissions(|id| !keyspaces.has(id))?)
     }
 
     /// Changes the catalogue.

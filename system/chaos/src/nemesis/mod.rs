@@ -75,6 +75,8 @@ pub struct Nemesis<'a> {
     pub lives: Arc<Lives>,
     /// The current membership.
     pub crew: Arc<Crew>,
+    /// The members that lie in a ledger. It tolerates no further fault, so it may pause while another member is struck.
+    pub liars: Vec<String>,
     pub dice: Dice,
     /// Prints a line of progress.
     pub tell: &'a dyn Fn(&str),
@@ -138,6 +140,8 @@ impl Nemesis<'_> {
             // The victim has left the cluster in the meantime.
             return Ok(());
         }
+        let survives =
+            survives && (self.liars.is_empty() || self.liars.contains(&self.members[victim].name));
         let role = if led { "the leader" } else { "a follower" };
         let name = harsh.map_or(fault.name(), HarshFault::name);
         let told = match is_all {

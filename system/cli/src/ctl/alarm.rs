@@ -52,7 +52,9 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
         // Servers without keyspaces do not know the call.
         let list = client.keyspace_list(KeyspaceListRequest {}).await.unwrap_or_default();
         let has_alarms = |keyspace: &&KeyspaceInfo| {
-            keyspace.id != 0 && !quorate_store::KeyspaceKind::from(keyspace.kind()).is_leaderless()
+            keyspace.id != 0
+                && !keyspace.is_ledger()
+                && !quorate_store::KeyspaceKind::from(keyspace.kind()).is_leaderless()
         };
         for keyspace in super::shards::groups(&list.keyspaces).iter().filter(has_alarms) {
             let found = async {

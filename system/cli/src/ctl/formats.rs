@@ -45,6 +45,7 @@ fn missing(command: &Command, is_etcdctl: bool) -> Option<&'static [Format]> {
         | C::User(_)
         | C::Role(_) => &[Table],
         C::Stream(_)
+        | C::Ledger(_)
         | C::Top(_)
         | C::Invariant(_)
         | C::Id(_)

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::keyspace_settings::{Settings, check_known};
+use super::ledger::trust::Opened;
 use super::output::{Format, Output};
 use super::{access, shards};
 
@@ -39,7 +40,10 @@ acknowledged write if --write and --read together exceed the number of replicas:
   quorate keyspace create drafts --kind eventual --conflicts siblings
 
 A causal keyspace answers from one replica, and a session never goes back, whichever member it asks:
-  quorate keyspace create feed --kind causal --replicas 3"
+  quorate keyspace create feed --kind causal --replicas 3
+
+A ledger has entries that nobody can change, although some of its replicas may lie. --max-keys limits its entries:
+  quorate keyspace create audit --kind ledger --replicas 4"
     )]
     Create {
         /// The name: up to 64 letters, digits, and after the first one also '-', '_' and '.'
@@ -116,14 +120,18 @@ pub enum Kind {
     Eventual,
     /// Every replica has all keys and takes writes, and shows a write only after those that it depends on
     Causal,
+    /// A list of entries that only grows, with proofs; fewer than a third of its replicas may lie
+    Ledger,
 }
 
-impl From<Kind> for KeyspaceKind {
-    fn from(kind: Kind) -> Self {
-        match kind {
-            Kind::Strong => Self::Strong,
-            Kind::Eventual => Self::Eventual,
-            Kind::Causal => Self::Causal,
+impl Kind {
+    /// Its number in the API.
+    fn number(self) -> i32 {
+        match self {
+            Kind::Strong => KeyspaceKind::Strong.into(),
+            Kind::Eventual => KeyspaceKind::Eventual.into(),
+            Kind::Causal => KeyspaceKind::Causal.into(),
+            Kind::Ledger => KeyspaceKind::LEDGER,
         }
     }
 }
@@ -134,6 +142,7 @@ pub fn kind(keyspace: &KeyspaceInfo) -> &'static str {
         Ok(KeyspaceKind::Unspecified | KeyspaceKind::Strong) => "strong",
         Ok(KeyspaceKind::Eventual) => "eventual",
         Ok(KeyspaceKind::Causal) => "causal",
+        Err(_) if keyspace.is_ledger() => "ledger",
         Err(_) => "unknown",
     }
 }
@@ -185,8 +194,17 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
     let client = global.client()?;
     match command {
         Command::Create { name, kind, conflicts, settings } => {
-            let answer = create(&client, name, kind, settings.of_new(conflicts.into())).await?;
-            print_one(&mut output, answer, "created")?;
+            let answer =
+                create(&client, name.clone(), kind, settings.of_new(conflicts.into())).await?;
+            let mut done = "created".to_owned();
+            if kind == Kind::Ledger {
+                // Later commands expect these keys. Without an answer, they take those that they see first.
+                if let Ok(opened) = Opened::named(&client, &name, None, true).await {
+                    opened.save();
+                    done = format!("created, with the origin {}", opened.policy().origin());
+                }
+            }
+            print_one(&mut output, answer, &done)?;
         }
         Command::List => {
             let answer = client.keyspace_list(KeyspaceListRequest {}).await?;
@@ -233,11 +251,24 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
             }
         }
         Command::Delete { name, force } => {
-            let request = KeyspaceDeleteRequest { name, force };
-            print_one(&mut output, client.keyspace_delete(request).await?, "deleted")?;
+            delete(&client, &mut output, name, force).await?;
         }
     }
     output.flush()
+}
+
+async fn delete(
+    client: &Client,
+    output: &mut Output,
+    name: String,
+    force: bool,
+) -> Result<(), Failure> {
+    let answer = client.keyspace_delete(KeyspaceDeleteRequest { name, force }).await?;
+    let done = match answer.keyspace.as_ref().filter(|it| it.is_ledger()) {
+        Some(ledger) => format!("deleted\n{}", ledger.shortage),
+        None => "deleted".to_owned(),
+    };
+    print_one(output, answer, &done)
 }
 
 async fn alter(
@@ -278,8 +309,7 @@ async fn create(
     kind: Kind,
     settings: KeyspaceSettings,
 ) -> Result<KeyspaceResponse, Failure> {
-    let kind = KeyspaceKind::from(kind).into();
-    let request = KeyspaceCreateRequest { name, kind, settings: Some(settings) };
+    let request = KeyspaceCreateRequest { name, kind: kind.number(), settings: Some(settings) };
     let answer = client.keyspace_create(request).await?;
     check_known(&answer, Some(settings.read_replicas), Some(settings.shards))?;
     let created = answer.keyspace.as_ref().and_then(|keyspace| keyspace.settings);
@@ -316,7 +346,8 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
         |limit: u64| if limit == 0 { "no limit".to_owned() } else { format!("at most {limit}") };
     output.line(format!("name      {}", keyspace.name));
     output.line(format!("kind      {}", kind(keyspace)));
-    output.line(format!("keys      {} ({})", figure(keyspace.keys), limit(settings.max_keys)));
+    let counted = if keyspace.is_ledger() { "entries" } else { "keys" };
+    output.line(format!("{counted:10}{} ({})", figure(keyspace.keys), limit(settings.max_keys)));
     output.line(format!("bytes     {} ({})", figure(keyspace.bytes), limit(settings.max_bytes)));
     if is_leaderless(keyspace) {
         let quorum = |setting: u32| {
@@ -330,7 +361,7 @@ fn describe(output: &mut Output, keyspace: &KeyspaceInfo) {
             output.line(format!("read      compares {}", quorum(settings.read)));
         }
         output.line(format!("conflicts {}", conflicts(keyspace).unwrap_or_default()));
-    } else {
+    } else if !keyspace.is_ledger() {
         output.line(format!("leases    {}", limit(settings.max_leases)));
         let scope = if settings.max_watchers > 0 { " at each member" } else { "" };
         output.line(format!("watchers  {}{scope}", limit(settings.max_watchers)));

@@ -43,6 +43,7 @@ mod keyspace;
 mod keyspace_settings;
 mod latch;
 mod lease;
+mod ledger;
 mod level;
 mod lock;
 mod login;
@@ -79,6 +80,7 @@ use clap::{ArgAction, CommandFactory as _, FromArgMatches as _, Parser, Subcomma
 
 use failure::{ERROR, Failure};
 use global::Global;
+pub use ledger::files::read_export;
 pub use login::Login;
 
 #[derive(Debug, Parser)]
@@ -113,8 +115,9 @@ enum Command {
     Txn(txn::Arguments),
     Watch(Box<watch::Arguments>),
     /// Grants, revokes, lists and renews leases
-    #[command(subcommand)]
+    #[command(subcommand, alias = "le")]
     Lease(lease::Command),
+    Ledger(Box<ledger::Arguments>),
     Compaction(compaction::Arguments),
     /// Appends events, reads them and subscribes to them
     #[command(subcommand)]
@@ -199,9 +202,23 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 
 /// True for a command whose last word says that it changes nothing.
 fn only_reads(matches: &clap::ArgMatches) -> bool {
-    const READS: [&str; 10] = [
-        "explain", "get", "history", "list", "describe", "status", "save", "show", "read",
+    const READS: [&str; 16] = [
+        "explain",
+        "get",
+        "history",
+        "list",
+        "describe",
+        "status",
+        "save",
+        "show",
+        "read",
         "resolve",
+        "follow",
+        "prove",
+        "checkpoint",
+        "export",
+        "policy",
+        "trust",
     ];
     matches.subcommand().is_some_and(|(word, below)| match below.subcommand() {
         Some(_) => only_reads(below),
@@ -252,6 +269,7 @@ async fn dispatch(command: Command, global: &Global, is_etcdctl: bool) -> Result
         Command::Txn(arguments) => txn::run(arguments, global).await,
         Command::Watch(arguments) => watch::run(*arguments, global).await,
         Command::Lease(command) => lease::run(command, global).await,
+        Command::Ledger(arguments) => ledger::run(*arguments, global).await,
         Command::Compaction(arguments) => compaction::run(arguments, global).await,
         Command::Stream(command) => stream::run(*command, global).await,
         Command::Member(command) => member::run(command, global).await,

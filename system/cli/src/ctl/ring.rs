@@ -177,7 +177,7 @@ async fn what_if(output: &mut Output, client: &Client, change: &WhatIf) -> Resul
     let (placement, names) = changed(known.collect(), change)?;
     let keyspaces =
         super::shards::groups(&client.keyspace_list(KeyspaceListRequest {}).await?.keyspaces);
-    let rows = keyspaces.iter().filter(|keyspace| keyspace.id != 0);
+    let rows = keyspaces.iter().filter(|keyspace| keyspace.id != 0 && !keyspace.is_ledger());
     let rows: Vec<_> = rows.map(|keyspace| Forecast::of(keyspace, &placement, &names)).collect();
     match output.format {
         Format::Simple => {

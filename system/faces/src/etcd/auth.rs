@@ -152,8 +152,10 @@ impl AuthService {
         if name == DEFAULT_KEYSPACE {
             return Ok(0);
         }
-        let found = keyspace::visible(&self.0, &Known::of(request), view, &name)?;
-        found.map(|keyspace| keyspace.id).ok_or_else(|| keyspace::unseen(view, &name))
+        let known = Known::of(request);
+        let found = keyspace::visible(&self.0, &known, view, &name)?.map(|it| it.id);
+        let ledger = keyspace::visible_ledger(&self.0, &known, view, &name)?.map(|it| it.id);
+        found.or(ledger).ok_or_else(|| keyspace::unseen(view, &name))
     }
 
     /// Like [`AuthService::keyspace`], for a change. Only an administrator learns whether there is such a keyspace.

@@ -96,6 +96,7 @@ impl ClusterService {
             return Ok(());
         }
         self.check_partitions(NodeId(id))?;
+        quorate_services::ledger::admin::check_removal(&self.0, id)?;
         let is_up = |other: &&u64| **other != id && self.is_connected(NodeId(**other));
         let runs = self.is_connected(NodeId(id));
         let needs = |keyspace: &&Keyspace| {

@@ -44,6 +44,12 @@ pub const FLAGS: &[Flag] = &[
         "Time after which a member tells the others how far its audit log is.",
     ),
     works(
+        "audit-ledger",
+        "",
+        Text,
+        "Also append each checkpoint of the audit log to the ledger with this name.",
+    ),
+    works(
         "client-threads",
         "0",
         Count(0, 1024),
@@ -209,6 +215,12 @@ pub const FLAGS: &[Flag] = &[
         "false",
         Bool,
         "Compare all members' whole states after every compaction.",
+    ),
+    works(
+        "chaos-liars",
+        "",
+        Text,
+        "For experiments: the names of the members that lie in ledgers, as n2,n5; only a member that `quorate up` started takes it.",
     ),
     works(
         "chaos-disk",

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! "quorate-backup 2\n"            17 bytes
-//! backups of the keyspaces, one after the other, each a whole file of version 1 (strong) or 3 (eventual)
+//! backups of the keyspaces, one after the other, each a whole file of version 1 (strong) or 3 (eventual, causal, ledger)
 //! contents: the number of keyspaces u32, then for each of them
 //!         the bytes of its backup u64, the bytes of its description u32, and the description,
 //!         which is a message quorate.v1.KeyspaceInfo
@@ -219,7 +219,9 @@ pub(super) fn layers_of<'a>(all: &'a [SavedKeyspace], info: &KeyspaceInfo) -> &'
 
 /// The format of a keyspace's whole backup.
 pub(super) fn format_of(info: &KeyspaceInfo) -> Format {
-    if KeyspaceKind::from(info.kind()).is_leaderless() {
+    if info.is_ledger() {
+        Format::Ledger
+    } else if KeyspaceKind::from(info.kind()).is_leaderless() {
         Format::Leaderless
     } else {
         Format::Strong

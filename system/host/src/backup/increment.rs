@@ -12,6 +12,7 @@
 use super::eventual::entry_in;
 use super::{BackupError, BackupFile, CHECKSUM, CHUNK_BYTES, EventualWriter, MAGIC, Progress};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use quorate_ledger::backup::KEY_BYTES;
 use quorate_store::{Chunk, ChunkReader, EngineError, InstallError};
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -25,6 +26,8 @@ type Change = (Bytes, Option<Bytes>);
 pub(super) enum Format {
     Strong,
     Leaderless,
+    /// As `Leaderless`, with the records of [`quorate_ledger::backup`].
+    Ledger,
     Increment,
 }
 
@@ -66,6 +69,7 @@ impl Decoder {
         let entry = entry_in(frame, std::mem::take(&mut self.is_first))?;
         let change = |entry: Bytes| match self.format {
             Format::Increment => read_change(entry),
+            Format::Ledger => Some((entry.get(..KEY_BYTES)?.to_vec().into(), Some(entry))),
             Format::Leaderless | Format::Strong => {
                 Some((quorate_eventual::entry_position(&entry).ok()?, Some(entry)))
             }

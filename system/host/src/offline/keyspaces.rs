@@ -8,7 +8,9 @@ use super::Source;
 use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described, whole_name};
 use crate::options::MemberInfo;
 use quorate_node::placement::Placement;
-use quorate_store::{DEFAULT_KEYSPACE, Keyspace, MemberPlace, checksum};
+use quorate_store::{
+    DEFAULT_KEYSPACE, Keyspace, KeyspaceSettings, LedgerRecord, MemberPlace, checksum,
+};
 use quorate_wire::native::v1::KeyspaceInfo;
 use std::path::Path;
 
@@ -31,6 +33,8 @@ pub(super) struct Plan {
     pub default: Option<Source>,
     /// The other keyspaces with their content.
     pub others: Vec<(Keyspace, BackupFile)>,
+    /// The ledgers with their content. Their records lack the group and the policy.
+    pub ledgers: Vec<(LedgerRecord, BackupFile)>,
     /// A sentence for each setting that the new cluster is too small for.
     pub lowered: Vec<String>,
 }
@@ -96,7 +100,18 @@ impl Plan {
         let mut plan = Plan::default();
         for saved in saved.iter().filter(is_wanted) {
             let backup = file.backup(saved).map_err(say)?;
-            if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
+            if saved.info.is_ledger() {
+                let (name, mut record) = (&saved.info.name, LedgerRecord::default());
+                if matches!(selection, Selection::AsDefault(_)) {
+                    return Err(format!(
+                        "keyspace {name:?} is a ledger: restore it without --as-default"
+                    ));
+                }
+                record.settings = saved.info.settings.unwrap_or_default().into();
+                record.members = owners(name, &record.settings, members);
+                (record.id, record.name) = (saved.info.id, name.clone());
+                plan.ledgers.push((record, backup));
+            } else if saved.info.id == 0 || matches!(selection, Selection::AsDefault(_)) {
                 let keyspace = described(&saved.info)?;
                 if keyspace.kind.is_leaderless() || keyspace.is_sharded() {
                     return Err(format!(
@@ -149,9 +164,13 @@ impl Plan {
 /// The keyspace in the catalogue of the new cluster.
 fn placed(info: &KeyspaceInfo, members: &[MemberInfo]) -> Result<Keyspace, String> {
     let keyspace = described(info)?;
+    Ok(Keyspace { members: owners(&keyspace.name, &keyspace.settings, members), ..keyspace })
+}
+
+fn owners(name: &str, settings: &KeyspaceSettings, members: &[MemberInfo]) -> Vec<u64> {
     let places = members.iter().map(|member| (member.id.0, MemberPlace::default()));
-    let copies = (keyspace.settings.replicas as usize).max(1);
-    let mut members = Placement::new(places.collect()).owners(&keyspace.name, copies);
-    members.sort_unstable();
-    Ok(Keyspace { members, ..keyspace })
+    let mut owners =
+        Placement::new(places.collect()).owners(name, (settings.replicas as usize).max(1));
+    owners.sort_unstable();
+    owners
 }

@@ -27,7 +27,7 @@ use std::sync::Mutex;
 /// weights of members. 6: eventual keyspaces. 7: their partitions, limits and rules for conflicts; gossip.
 /// 8: unique ids. 9: causal keyspaces, history ids; read replicas and operation ids in strong keyspaces.
 /// 10: sharded keyspaces, cuts. 11: deletions of services under NOSPACE; copies and comparisons of causal
-/// replicas; reports of full disks.
+/// replicas; reports of full disks; ledgers.
 pub const LEVEL: u32 = 11;
 
 /// The level of builds that answer comparison questions about all keyspaces, not only the default one.

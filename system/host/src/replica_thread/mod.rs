@@ -2,14 +2,13 @@
 
 mod causal;
 
+use crate::Member;
 use crate::clock::Clock;
 use crate::log_writer::Journal;
-use crate::peers::set as peer_set;
-use crate::peers::{Link, Peer};
-use crate::replicas::cut::{RecordedCut, put_head};
+use crate::replica_links::ReplicaLinks;
+use crate::replicas::cut::RecordedCut;
 use crate::replicas::{Group, Inbox, Node, Opened, Published, Work, locked};
 use crate::shared::Services;
-use crate::{Member, MemberInfo};
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
 use quorate_eventual::{Event, Limit, Message, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
@@ -18,15 +17,11 @@ use quorate_quorum::Usage;
 use quorate_storage::Record;
 use quorate_storage::engine::{Generations, RowCache};
 use quorate_store::{CUT_LEVEL, Engine, Keyspace, Keyspaces};
-use quorate_wire::hello::Purpose;
-use quorate_wire::peer::put_framed;
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
 
 /// How often the thread trims the journals and checks its connections.
 const TEND: Duration = Duration::from_secs(1);
@@ -93,7 +88,7 @@ struct Worker {
     warns_at: Instant,
     /// The time of day at `Instant(0)` and its cautious form, as read before the present work.
     origins: (Duration, Duration),
-    links: BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>,
+    links: ReplicaLinks,
 }
 
 impl Thread {
@@ -118,7 +113,7 @@ impl Thread {
             avoided: BTreeSet::new(),
             warns_at: Instant(0),
             origins: Default::default(),
-            links: BTreeMap::new(),
+            links: ReplicaLinks::default(),
         };
         worker.run().await;
     }
@@ -153,7 +148,7 @@ impl Worker {
                 tended = now;
                 self.tend(now);
             }
-            self.links.values().for_each(|(_, link, _)| link.flush());
+            self.links.flush();
             self.thread.member.stopping.log.wait_for_space().await;
         }
     }
@@ -212,9 +207,7 @@ impl Worker {
         if let Some(suspects) = suspects {
             self.suspects = suspects;
         }
-        let failed =
-            self.links.iter().filter(|(_, (_, link, _))| link.has_failed()).map(|(id, _)| id);
-        let avoided = failed.chain(&self.suspects).copied().collect();
+        let avoided = self.links.failed().chain(&self.suspects).copied().collect();
         if self.avoided == avoided && Arc::ptr_eq(&catalogue, &self.catalogue) {
             return;
         }
@@ -348,55 +341,14 @@ impl Worker {
         for (to, message) in sends {
             let (bytes, cut) = (message.encode(), self.thread.cut.known.for_message());
             let has_cut = cut > 0 && self.thread.member.known.has_level(to, CUT_LEVEL);
-            self.link(to, |link| {
-                link.queue_with(|buffer| {
-                    put_framed(buffer, |buffer| {
-                        put_head(buffer, group, if has_cut { cut } else { 0 });
-                        buffer.extend_from_slice(&bytes);
-                    });
-                });
-            });
-        }
-    }
-
-    fn link(&mut self, to: NodeId, send: impl FnOnce(&Link)) {
-        if !self.links.contains_key(&to) {
-            self.connect();
-        }
-        if let Some((_, link, _)) = self.links.get(&to) {
-            send(link);
-        }
-    }
-
-    /// Connects to all members, as the catalogue has them.
-    fn connect(&mut self) {
-        let Member { catalogue, members, known, routes, .. } = &*self.thread.member;
-        let members = peer_set::members(members, catalogue.view.load().members(), &known.all());
-        let peer = |member: MemberInfo| {
-            (member.id, peer_set::peer(routes, member.id, &member.name, &member.peer_urls))
-        };
-        let mut peers: BTreeMap<NodeId, Peer> = members.into_iter().map(peer).collect();
-        self.links.retain(|id, (peer, _, task)| {
-            let stays = peers.get(id) == Some(peer);
-            if !stays {
-                task.abort();
-            }
-            stays
-        });
-        peers.retain(|id, _| !self.links.contains_key(id) && *id != self.thread.member.id);
-        for (id, peer) in peers {
-            let link = Link::new(peer.clone(), Purpose::Replicas, self.services().stats.peer(id));
-            let Member { identity, known, services, .. } = &*self.thread.member;
-            let task = link.clone().run(identity.clone(), known.clone(), services.fatal.clone());
-            self.links.insert(id, (peer, link, quorate_env::spawn_local(task)));
+            let head = (group, if has_cut { cut } else { 0 });
+            self.links.send(&self.thread.member, to, head, &bytes);
         }
     }
 
     /// Follows changes of the members' addresses, trims the journals, and publishes the sizes.
     fn tend(&mut self, now: Instant) {
-        if !self.links.is_empty() {
-            self.connect();
-        }
+        self.links.tend(&self.thread.member);
         self.tell_cuts(self.running.keys().copied().collect(), now);
         // A new view lets go of the memtables that were flushed meanwhile.
         let durable: Vec<_> =

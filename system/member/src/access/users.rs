@@ -157,7 +157,9 @@ pub async fn keep_confirmed(service: &Service) {
         let catalogue = service.view();
         if is_unused(catalogue.auth()) {
             service.confirmed.note(Instant::now());
-        } else if catalogue.keyspaces().all().next().is_some() {
+        } else if catalogue.keyspaces().all().next().is_some()
+            || catalogue.keyspaces().ledgers().next().is_some()
+        {
             // After a failure the next round asks again.
             let _ = service.ask_for_users().await;
         }

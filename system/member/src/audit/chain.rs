@@ -50,6 +50,26 @@ pub struct Checkpoint {
     pub hash: Vec<u8>,
 }
 
+/// The first words of a checkpoint in a ledger.
+const ANCHOR: &str = "quorate-audit v1 member ";
+
+impl Checkpoint {
+    /// Its text as the entry of a ledger.
+    pub fn to_entry(&self) -> String {
+        format!("{ANCHOR}{:x} records {} hash {}", self.member, self.records, hex(&self.hash))
+    }
+
+    /// Reads the text of [`Checkpoint::to_entry`]; `None` for any other entry.
+    pub fn of_entry(entry: &[u8]) -> Option<Checkpoint> {
+        let words = str::from_utf8(entry).ok()?.strip_prefix(ANCHOR)?.split(' ');
+        let [member, "records", records, "hash", hash] = words.collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let member = u64::from_str_radix(member, 16).ok()?;
+        Some(Checkpoint { member, records: records.parse().ok()?, hash: unhex(hash)? })
+    }
+}
+
 /// What is wrong with a log.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum Broken {

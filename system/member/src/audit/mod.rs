@@ -241,6 +241,25 @@ impl Audit {
         *self.position.borrow()
     }
 
+    /// Passes a checkpoint to `anchor` at the interval of checkpoints, unless it has taken one since the last call. Never returns.
+    pub async fn keep_anchored(
+        &self,
+        member: u64,
+        anchor: impl AsyncFn(chain::Checkpoint) -> bool,
+    ) {
+        let mut anchored = 0;
+        loop {
+            tokio::time::sleep(self.every).await;
+            let calls = self.calls.load(Ordering::Relaxed);
+            if calls != anchored {
+                let (records, hash) = self.synced().await;
+                if anchor(chain::Checkpoint { member, records, hash: hash.to_vec() }).await {
+                    anchored = calls;
+                }
+            }
+        }
+    }
+
     /// Syncs records that no call waits for, sends checkpoints of this log to all members, and writes down theirs. Never
     /// returns. `limit` is the most bytes of a request.
     pub async fn keep(&self, host: &Host, limit: usize) {

@@ -319,6 +319,13 @@ pub fn eventual_keyspace(name: &str, kind: &str) -> Status {
     ))
 }
 
+/// The error for a call that takes a ledger for another kind of keyspace.
+pub fn is_a_ledger(name: &str) -> Status {
+    Status::failed_precondition(format!(
+        "quorate: keyspace {name:?} is a ledger, which has entries and no keys: see quorate ledger --help"
+    ))
+}
+
 /// This member may lack changes of users and roles, and serves no other keyspace than the default one until it has
 /// them.
 pub fn users_outdated(limit: std::time::Duration) -> Status {

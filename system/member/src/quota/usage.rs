@@ -92,8 +92,12 @@ impl Usage {
     /// # Errors
     /// The request exceeds the `max_requests` of the keyspace.
     pub fn admit(&self, keyspace: &Keyspace) -> Result<(), Status> {
+        self.admit_to(&keyspace.name, keyspace.settings.max_requests)
+    }
+
+    /// Does the same for the keyspace with this name and limit.
+    pub fn admit_to(&self, name: &str, per_second: u64) -> Result<(), Status> {
         self.requests.count();
-        let per_second = keyspace.settings.max_requests;
         if per_second == 0 {
             return Ok(());
         }
@@ -110,8 +114,7 @@ impl Usage {
         };
         self.refused(Limit::Requests).count();
         Err(Status::resource_exhausted(format!(
-            "quorate: keyspace {:?} takes {per_second} requests a second at this member: wait {} ms, or raise its max_requests",
-            keyspace.name,
+            "quorate: keyspace {name:?} takes {per_second} requests a second at this member: wait {} ms, or raise its max_requests",
             wait.as_millis() + 1
         )))
     }

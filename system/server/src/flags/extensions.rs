@@ -16,7 +16,20 @@ use quorate_host::HostExtensions;
 pub fn of(settings: &Settings) -> Result<Extensions, FlagError> {
     let mut host = HostExtensions::default();
     host.log_segment_bytes = settings.count("log-segment-bytes");
+    host.liars = value::urls(settings.text("chaos-liars")).map(str::to_owned).collect();
+    if !host.liars.is_empty() && !settings.is("exit-with-parent") {
+        return Err(FlagError(
+            "--chaos-liars makes replicas of ledgers lie: it is for members that `quorate up` or `quorate chaos` started; leave it out".into(),
+        ));
+    }
+    let audit_ledger = settings.text("audit-ledger").to_owned();
+    if !audit_ledger.is_empty() && settings.text("audit-log").is_empty() {
+        return Err(FlagError(format!(
+            "--audit-ledger is {audit_ledger:?}, and there is no audit log: set --audit-log"
+        )));
+    }
     Ok(Extensions {
+        audit_ledger,
         place: super::place::of(settings)?,
         client_cert_auth: settings.is("client-cert-auth"),
         users_max_age: users_max_age(settings)?,

@@ -15,6 +15,7 @@ mod connection;
 mod dashboard;
 mod dispatch;
 pub mod json;
+mod ledger;
 pub mod listen;
 mod origin;
 mod pages;

@@ -1,4 +1,4 @@
-//! Responses to requests that are not gRPC: health, version, metrics, the dashboard and the JSON API.
+//! Responses to requests that are not gRPC: health, version, metrics, the dashboard, the files of ledgers and the JSON API.
 
 use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};
@@ -6,7 +6,7 @@ use super::call_bodies::ResponseBody;
 use super::connection::{Connection, grpc};
 use super::json::transcode::OWN;
 use super::listen::Serves;
-use super::{dashboard, origin};
+use super::{dashboard, ledger, origin};
 use crate::metrics::variables;
 use http::header::HOST;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
@@ -83,6 +83,9 @@ async fn page(connection: &Connection, request: Request<RequestBody>) -> Respons
     }
     if path == "/" && front.options.dashboard && dashboard::is_from_browser(&request) {
         return dashboard::redirect();
+    }
+    if path.starts_with(ledger::PREFIX) {
+        return Box::pin(ledger::answer(connection, request.into_parts().0)).await;
     }
     let is_call = |call: &&str| call.starts_with(OWN) || Rpc::of_path(path).is_some();
     let own = path.strip_prefix('/').filter(is_call);

@@ -140,5 +140,13 @@ fn rows(service: &Service, keyspaces: &Keyspaces) -> Vec<Row> {
             usage,
         })
     };
-    catalogue.keyspaces().all().filter_map(row).collect()
+    let of_ledger = |record: &quorate_store::LedgerRecord| {
+        let info = quorate_services::ledger::admin::info(service, record);
+        let leads =
+            info.replicas.iter().any(|it| it.leads && it.member == service.host.member_id());
+        let (name, usage) = (info.name, keyspaces.usage(record.id));
+        Some(Row { name, keys: info.keys?, bytes: info.bytes?, leads, usage, ..Row::default() })
+    };
+    let ledgers = catalogue.keyspaces().ledgers().filter_map(of_ledger);
+    catalogue.keyspaces().all().filter_map(row).chain(ledgers).collect()
 }

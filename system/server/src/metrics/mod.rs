@@ -80,6 +80,7 @@ impl Metrics {
         write_front(&mut page, service, connections);
         keyspaces::write(&mut page, service, keyspaces);
         quorate_services::discovery::write_metrics(&mut page, LocalCatalogue::of(service));
+        quorate_services::ledger::write_metrics(&mut page, service);
         process::write(&mut page);
         page.finish()
     }

@@ -2,6 +2,7 @@
 
 use super::create::{check_read_replicas, create, replicas, replicate};
 use super::permissions::permissions;
+use crate::ledger::admin as ledger;
 use crate::shards::Whole;
 use quorate_base::NodeId;
 use quorate_env::Instant;
@@ -187,6 +188,9 @@ impl KeyspaceService {
                 "quorate: {name:?} names one shard, and this call needs a whole keyspace: name {whole:?}. Its description lists the shards"
             )));
         }
+        if view.keyspaces().ledger(name).is_some() {
+            return Err(errors::is_a_ledger(name));
+        }
         view.keyspaces().find(name).cloned().ok_or_else(|| unknown_keyspace(name))
     }
 }
@@ -213,12 +217,15 @@ impl Rpcs for KeyspaceService {
                 "quorate: {what} {number} is not known to this member: upgrade it"
             ))
         };
-        let kind = pb::KeyspaceKind::try_from(kind).map_err(|_| unknown("kind", kind))?.into();
         let settings = settings.unwrap_or_default();
         pb::Conflicts::try_from(settings.conflicts)
             .map_err(|_| unknown("the rule for conflicts", settings.conflicts))?;
         let settings = settings.into();
         let caller = self.service.caller(&request)?;
+        if kind == pb::KeyspaceKind::LEDGER {
+            return Ok(self.response(ledger::create(&self.service, caller, name, settings).await?));
+        }
+        let kind = pb::KeyspaceKind::try_from(kind).map_err(|_| unknown("kind", kind))?.into();
         if name.contains('#') {
             // Only members create shards.
             return Err(errors::refused(&StoreError::KeyspaceName { name }));
@@ -238,7 +245,12 @@ impl Rpcs for KeyspaceService {
         leader_watch::check(&self.service, request.metadata())?;
         let asked = request.get_ref().clone();
         not_the_default(&asked.name)?;
-        let known = self.find(&*self.service.linearizable().await?, &asked.name)?;
+        let view = self.service.linearizable().await?;
+        if let Some(record) = view.keyspaces().ledger(&asked.name).cloned() {
+            let (caller, wanted) = (self.service.caller(&request)?, (&asked).into());
+            return Ok(self.response(ledger::alter(&self.service, caller, record, &wanted).await?));
+        }
+        let known = self.find(&view, &asked.name)?;
         let replicas = match asked.replicas {
             // Fewer replicas are always possible, also while members are draining.
             Some(wanted @ 1..) if wanted <= known.settings.replicas => Some(wanted as usize),
@@ -278,7 +290,12 @@ impl Rpcs for KeyspaceService {
         leader_watch::check(&self.service, request.metadata())?;
         let pb::KeyspaceDeleteRequest { name, force } = request.get_ref().clone();
         not_the_default(&name)?;
-        let known = self.find(&*self.service.linearizable().await?, &name)?;
+        let view = self.service.linearizable().await?;
+        if let Some(record) = view.keyspaces().ledger(&name) {
+            let caller = self.service.caller(&request)?;
+            return Ok(self.response(ledger::delete(&self.service, caller, record, force).await?));
+        }
+        let known = self.find(&view, &name)?;
         if !force && let Some(mut keeper) = self.elsewhere(&request, &known)? {
             return keeper.delete(request).await;
         }
@@ -338,9 +355,17 @@ impl Rpcs for KeyspaceService {
         let (known, view) = (Known::of(&request), self.service.linearizable().await?);
         let name = &request.get_ref().name;
         let found = self.find(&view, name);
-        let id = found.as_ref().map_or(0, |keyspace| keyspace.id);
+        let record = view.keyspaces().ledger(name);
+        let id = found.as_ref().map_or(record.map_or(0, |it| it.id), |keyspace| keyspace.id);
         if !self.service.may_enter(&known, &view, id)? {
             return Err(quorate_member::keyspace::unseen(&view, name));
+        }
+        let permissions = permissions(&self.service, &known, &view).remove(&id).unwrap_or_default();
+        if let Some(record) = record {
+            return Ok(self.response(pb::KeyspaceInfo {
+                permissions,
+                ..ledger::info(&self.service, record)
+            }));
         }
         let keyspace = found?;
         // If no member that keeps it answers, this one describes it without its size.
@@ -352,8 +377,6 @@ impl Rpcs for KeyspaceService {
                 answered => return answered,
             }
         }
-        let mut permissions = permissions(&self.service, &known, &view);
-        let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
         let info = self.sized_info(&keyspace, &self.placement(), Instant::now()).await;
         Ok(self.response(self.shown_to(&known, pb::KeyspaceInfo { permissions, ..info })))
     }
@@ -364,18 +387,24 @@ impl Rpcs for KeyspaceService {
     ) -> Result<Response<pb::KeyspaceListResponse>, Status> {
         leader_watch::check(&self.service, request.metadata())?;
         let (known, view) = (Known::of(&request), self.service.linearizable().await?);
-        let mut all: Vec<&Keyspace> = view.keyspaces().wholes().collect();
-        all.sort_by(|a, b| a.name.cmp(&b.name));
         let (default, placement) = (self.default_keyspace(), self.placement());
         let mut permissions = permissions(&self.service, &known, &view);
         let (mut keyspaces, begun) = (Vec::new(), Instant::now());
-        for keyspace in std::iter::once(&default).chain(all) {
+        for keyspace in std::iter::once(&default).chain(view.keyspaces().wholes()) {
             if self.service.may_enter(&known, &view, keyspace.id)? {
                 let permissions = permissions.remove(&keyspace.id).unwrap_or_default();
                 let info = self.sized_info(keyspace, &placement, begun).await;
                 keyspaces.push(self.shown_to(&known, pb::KeyspaceInfo { permissions, ..info }));
             }
         }
+        for record in view.keyspaces().ledgers() {
+            if self.service.may_enter(&known, &view, record.id)? {
+                let permissions = permissions.remove(&record.id).unwrap_or_default();
+                keyspaces
+                    .push(pb::KeyspaceInfo { permissions, ..ledger::info(&self.service, record) });
+            }
+        }
+        keyspaces.sort_by(|a, b| (a.id != 0, &a.name).cmp(&(b.id != 0, &b.name)));
         let header = self.service.header(view.revision());
         Ok(Response::new(pb::KeyspaceListResponse { header, keyspaces }))
     }

@@ -57,6 +57,10 @@ impl Reader {
     /// The keyspace with this id, from a catalogue that has all cuts so far.
     pub async fn keyspace(&self, id: u64) -> Result<Keyspace, Status> {
         let catalogue = self.service.linearizable().await?;
+        if catalogue.keyspaces().ledgers().any(|ledger| ledger.id == id) {
+            let why = "quorate: this keyspace is a ledger, which only quorate.v1.Ledger reads: to save it, upgrade the program";
+            return Err(Status::failed_precondition(why));
+        }
         let found = catalogue.keyspaces().get(id).cloned();
         let keyspace = found.or((id == 0).then(|| self.default_keyspace())).ok_or_else(|| {
             Status::not_found(format!(
@@ -158,6 +162,12 @@ impl CutService {
                 let replica = |id: &u64| pb::KeyspaceReplica { member: *id, ..Default::default() };
                 let replicas = keyspace.members.iter().map(replica).collect();
                 keyspaces.push(pb::KeyspaceInfo { replicas, ..describe(keyspace) });
+            }
+        }
+        // A ledger is in no cut, but a backup must know of it.
+        for record in view.keyspaces().ledgers() {
+            if service.may_enter(known, &service.view(), record.id)? {
+                keyspaces.push(crate::ledger::admin::info(service, record));
             }
         }
         Ok(pb::CutBeginResponse { header: service.header(view.revision()), cut, keyspaces })

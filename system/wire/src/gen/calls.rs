@@ -230,6 +230,20 @@ pub enum Rpc {
     DiscoveryResolve,
     /// `/quorate.v1.Discovery/Watch`
     DiscoveryWatch,
+    /// `/quorate.v1.Ledger/Append`
+    LedgerAppend,
+    /// `/quorate.v1.Ledger/Get`
+    LedgerGet,
+    /// `/quorate.v1.Ledger/Follow`
+    LedgerFollow,
+    /// `/quorate.v1.Ledger/Prove`
+    LedgerProve,
+    /// `/quorate.v1.Ledger/File`
+    LedgerFile,
+    /// `/quorate.v1.Ledger/Describe`
+    LedgerDescribe,
+    /// `/quorate.v1.LedgerOperator/Instruct`
+    LedgerOperatorInstruct,
 }
 
 impl Rpc {
@@ -349,6 +363,13 @@ impl Rpc {
         Rpc::DiscoveryList,
         Rpc::DiscoveryResolve,
         Rpc::DiscoveryWatch,
+        Rpc::LedgerAppend,
+        Rpc::LedgerGet,
+        Rpc::LedgerFollow,
+        Rpc::LedgerProve,
+        Rpc::LedgerFile,
+        Rpc::LedgerDescribe,
+        Rpc::LedgerOperatorInstruct,
     ];
 
     /// The call under a path.
@@ -468,6 +489,13 @@ impl Rpc {
             "/quorate.v1.Discovery/List" => Some(Rpc::DiscoveryList),
             "/quorate.v1.Discovery/Resolve" => Some(Rpc::DiscoveryResolve),
             "/quorate.v1.Discovery/Watch" => Some(Rpc::DiscoveryWatch),
+            "/quorate.v1.Ledger/Append" => Some(Rpc::LedgerAppend),
+            "/quorate.v1.Ledger/Get" => Some(Rpc::LedgerGet),
+            "/quorate.v1.Ledger/Follow" => Some(Rpc::LedgerFollow),
+            "/quorate.v1.Ledger/Prove" => Some(Rpc::LedgerProve),
+            "/quorate.v1.Ledger/File" => Some(Rpc::LedgerFile),
+            "/quorate.v1.Ledger/Describe" => Some(Rpc::LedgerDescribe),
+            "/quorate.v1.LedgerOperator/Instruct" => Some(Rpc::LedgerOperatorInstruct),
             _ => None,
         }
     }
@@ -589,6 +617,13 @@ impl Rpc {
             Rpc::DiscoveryList => "/quorate.v1.Discovery/List",
             Rpc::DiscoveryResolve => "/quorate.v1.Discovery/Resolve",
             Rpc::DiscoveryWatch => "/quorate.v1.Discovery/Watch",
+            Rpc::LedgerAppend => "/quorate.v1.Ledger/Append",
+            Rpc::LedgerGet => "/quorate.v1.Ledger/Get",
+            Rpc::LedgerFollow => "/quorate.v1.Ledger/Follow",
+            Rpc::LedgerProve => "/quorate.v1.Ledger/Prove",
+            Rpc::LedgerFile => "/quorate.v1.Ledger/File",
+            Rpc::LedgerDescribe => "/quorate.v1.Ledger/Describe",
+            Rpc::LedgerOperatorInstruct => "/quorate.v1.LedgerOperator/Instruct",
         }
     }
 }

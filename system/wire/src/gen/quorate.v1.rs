@@ -2373,7 +2373,7 @@ pub struct KeyspaceInfo {
     /// Bytes of keys and values, old versions included, if the answering member keeps the keyspace.
     #[prost(uint64, optional, tag = "8")]
     pub bytes: ::core::option::Option<u64>,
-    /// If there are fewer members than replicas, a sentence about that for an operator.
+    /// If there are fewer members than replicas, a sentence about that for an operator. For a deleted ledger, a sentence about its data.
     #[prost(string, tag = "9")]
     pub shortage: ::prost::alloc::string::String,
     /// The permissions of roles in this keyspace. Users without the role root see only those of their own roles. Only the answers
@@ -11411,6 +11411,1151 @@ pub mod discovery_server {
     /// Generated gRPC service name
     pub const SERVICE_NAME: &str = "quorate.v1.Discovery";
     impl<T> tonic::server::NamedService for DiscoveryServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// What the caller has verified so far.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerSeen {
+    /// The origin of the ledger. If it is set, another ledger with the same name refuses the call.
+    #[prost(string, tag = "1")]
+    pub origin: ::prost::alloc::string::String,
+    /// The size of the caller's newest checkpoint.
+    #[prost(uint64, tag = "2")]
+    pub size: u64,
+    /// The number of epochs in the caller's policy; 0 without a policy.
+    #[prost(uint64, tag = "3")]
+    pub epochs: u64,
+}
+/// The newest checkpoint of a replica.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerState {
+    /// The checkpoint, as a note that a quorum of the replicas has signed.
+    #[prost(string, tag = "1")]
+    pub checkpoint: ::prost::alloc::string::String,
+    /// The consistency proof of RFC 6962 from the size that the caller has seen. Empty if the checkpoint is smaller.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub consistency: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The policy, if it has more epochs than that of the caller.
+    #[prost(string, tag = "3")]
+    pub policy: ::prost::alloc::string::String,
+}
+/// Entries to append.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerAppendRequest {
+    /// The entries. Each has at most 65,535 bytes. Together they have at most 256 KiB, with 4 bytes more for each.
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// Any text that the caller keeps when it repeats the call. An append with the same id and the same entries as an earlier one gets the earlier index.
+    /// Without an id, each call appends.
+    #[prost(string, tag = "2")]
+    pub id: ::prost::alloc::string::String,
+    /// What the caller has verified.
+    #[prost(message, optional, tag = "3")]
+    pub seen: ::core::option::Option<LedgerSeen>,
+}
+/// A request for entries.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerGetRequest {
+    /// The index of the first one. A ledger begins with 0.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    /// The most entries of a response. 0 means 1 for Get, and as many as fit for Follow. A response ends after 4,096 entries or 1 MiB.
+    #[prost(uint32, tag = "2")]
+    pub count: u32,
+    /// What the caller has verified.
+    #[prost(message, optional, tag = "3")]
+    pub seen: ::core::option::Option<LedgerSeen>,
+    /// How long Get waits for the first entry, at most 60,000. It then answers without entries. With 0, a missing entry is the error OUT_OF_RANGE.
+    #[prost(uint32, tag = "4")]
+    pub wait_ms: u32,
+}
+/// Entries with the proof that a checkpoint has them.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerEntries {
+    /// The index of the first entry.
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    /// The entries. The response to an append leaves them out.
+    #[prost(bytes = "bytes", repeated, tag = "2")]
+    pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The roots of the greatest subtrees that have none of the entries. Each subtree lists those in its halves, and then the half that has no entry.
+    /// For one entry that is the inclusion proof of RFC 6962.
+    #[prost(bytes = "bytes", repeated, tag = "3")]
+    pub hashes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// The checkpoint.
+    #[prost(message, optional, tag = "4")]
+    pub state: ::core::option::Option<LedgerState>,
+    /// For one entry: all of this as a file in the format tlog-proof, which has the entry in its line "extra".
+    #[prost(string, tag = "5")]
+    pub proof: ::prost::alloc::string::String,
+}
+/// A request for the newest checkpoint.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerProveRequest {
+    /// What the caller has verified.
+    #[prost(message, optional, tag = "1")]
+    pub seen: ::core::option::Option<LedgerSeen>,
+    /// The size to which the consistency proof leads; 0 for that of the checkpoint.
+    #[prost(uint64, tag = "2")]
+    pub size: u64,
+    /// The checkpoint must have every append that was acknowledged before this call. That needs a quorum of the replicas.
+    #[prost(bool, tag = "3")]
+    pub latest: bool,
+}
+/// A request for a file.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerFileRequest {
+    /// "checkpoint", "policy", or the path of a tile, such as "tile/0/x001/234" or "tile/entries/000.p/8".
+    #[prost(string, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+}
+/// A file.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerFile {
+    /// Its content.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub content: ::prost::bytes::Bytes,
+}
+/// A request for a description.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerDescribeRequest {}
+/// A ledger, as one replica sees it.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LedgerDescription {
+    /// Its origin: its name, "/", and the hash of its founding keys.
+    #[prost(string, tag = "1")]
+    pub origin: ::prost::alloc::string::String,
+    /// Its policy.
+    #[prost(string, tag = "2")]
+    pub policy: ::prost::alloc::string::String,
+    /// Its newest signed checkpoint; empty before the first one.
+    #[prost(string, tag = "3")]
+    pub checkpoint: ::prost::alloc::string::String,
+    /// The number of entries.
+    #[prost(uint64, tag = "4")]
+    pub entries: u64,
+    /// The bytes of all entries.
+    #[prost(uint64, tag = "5")]
+    pub bytes: u64,
+    /// How often its roster was changed.
+    #[prost(uint64, tag = "6")]
+    pub epoch: u64,
+    /// How often the primary was changed in this epoch.
+    #[prost(uint64, tag = "7")]
+    pub view: u64,
+    /// The number of signatures that a checkpoint needs.
+    #[prost(uint32, tag = "8")]
+    pub quorum: u32,
+    /// Its roster.
+    #[prost(message, repeated, tag = "9")]
+    pub replicas: ::prost::alloc::vec::Vec<LedgerReplica>,
+    /// The last 20 blocks, the newest first.
+    #[prost(message, repeated, tag = "10")]
+    pub blocks: ::prost::alloc::vec::Vec<LedgerBlock>,
+    /// The member that answers.
+    #[prost(uint64, tag = "11")]
+    pub member: u64,
+    /// Why that member takes no part; empty if it does.
+    #[prost(string, tag = "12")]
+    pub problem: ::prost::alloc::string::String,
+}
+/// A replica in the roster of a ledger.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerReplica {
+    /// Its member.
+    #[prost(uint64, tag = "1")]
+    pub member: u64,
+    /// The name of the member.
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    /// Its public key.
+    #[prost(string, tag = "3")]
+    pub key: ::prost::alloc::string::String,
+    /// True for the replica that proposes the order.
+    #[prost(bool, tag = "4")]
+    pub primary: bool,
+    /// True if the newest checkpoint has its signature. A checkpoint does not wait for more than a quorum.
+    #[prost(bool, tag = "5")]
+    pub signed: bool,
+    /// The size of its newest checkpoint, by its own word. Not set if it has been silent for two seconds.
+    #[prost(uint64, optional, tag = "6")]
+    pub size: ::core::option::Option<u64>,
+    /// The roster that its operator has approved for the next epoch; empty if there is none.
+    #[prost(string, tag = "7")]
+    pub approves: ::prost::alloc::string::String,
+}
+/// A block of a ledger.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerBlock {
+    /// Its number. The first is 1.
+    #[prost(uint64, tag = "1")]
+    pub number: u64,
+    /// Its hash.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub hash: ::prost::bytes::Bytes,
+    /// The hash of the block before it.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub previous: ::prost::bytes::Bytes,
+    /// The member that has taken its appends; 0 for a restored block.
+    #[prost(uint64, tag = "4")]
+    pub member: u64,
+    /// The index of its first entry.
+    #[prost(uint64, tag = "5")]
+    pub first: u64,
+    /// The number of its entries. A block without entries has the approval of a roster.
+    #[prost(uint64, tag = "6")]
+    pub entries: u64,
+}
+/// An instruction for the replica of one member.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerInstruction {
+    /// The member.
+    #[prost(uint64, tag = "1")]
+    pub member: u64,
+    /// The instruction, as a note that the newest key in the data directory of that member has signed. `quorate ledger approve` and `erase` make one.
+    #[prost(string, tag = "2")]
+    pub note: ::prost::alloc::string::String,
+}
+/// The instruction was carried out.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LedgerInstructed {}
+/// Generated client implementations.
+pub mod ledger_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata "quorate-keyspace" has its name or its origin.
+    /// Believe a response only after checking its checkpoint with the policy, and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have
+    /// the formats of https://c2sp.org. While authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
+    #[derive(Debug, Clone)]
+    pub struct LedgerClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> LedgerClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LedgerClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            LedgerClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Appends entries, with nothing between them. The response has their proof.
+        pub async fn append(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerAppendRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerEntries>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Ledger/Append");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "Append"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns entries with their proof.
+        pub async fn get(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerGetRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerEntries>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Ledger/Get");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "Get"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that of the one before it.
+        pub async fn follow(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerGetRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::LedgerEntries>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Ledger/Follow");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "Follow"));
+            self.inner.server_streaming(req, path, codec).await
+        }
+        /// Returns the newest checkpoint, with the proof that it contains an older one.
+        pub async fn prove(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerProveRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerState>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Ledger/Prove");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "Prove"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Returns one file of the ledger as tlog-tiles. GET /ledger/NAME/PATH returns the same.
+        pub async fn file(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerFileRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerFile>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/quorate.v1.Ledger/File");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "File"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Describes the ledger as one replica sees it. Nothing in the response is proven but the policy and the checkpoint.
+        pub async fn describe(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerDescribeRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LedgerDescription>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.Ledger/Describe",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.Ledger", "Describe"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod ledger_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with LedgerServer.
+    #[async_trait]
+    pub trait Ledger: std::marker::Send + std::marker::Sync + 'static {
+        /// Appends entries, with nothing between them. The response has their proof.
+        async fn append(
+            &self,
+            request: tonic::Request<super::LedgerAppendRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerEntries>, tonic::Status>;
+        /// Returns entries with their proof.
+        async fn get(
+            &self,
+            request: tonic::Request<super::LedgerGetRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerEntries>, tonic::Status>;
+        /// Server streaming response type for the Follow method.
+        type FollowStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::LedgerEntries, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that of the one before it.
+        async fn follow(
+            &self,
+            request: tonic::Request<super::LedgerGetRequest>,
+        ) -> std::result::Result<tonic::Response<Self::FollowStream>, tonic::Status>;
+        /// Returns the newest checkpoint, with the proof that it contains an older one.
+        async fn prove(
+            &self,
+            request: tonic::Request<super::LedgerProveRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerState>, tonic::Status>;
+        /// Returns one file of the ledger as tlog-tiles. GET /ledger/NAME/PATH returns the same.
+        async fn file(
+            &self,
+            request: tonic::Request<super::LedgerFileRequest>,
+        ) -> std::result::Result<tonic::Response<super::LedgerFile>, tonic::Status>;
+        /// Describes the ledger as one replica sees it. Nothing in the response is proven but the policy and the checkpoint.
+        async fn describe(
+            &self,
+            request: tonic::Request<super::LedgerDescribeRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::LedgerDescription>,
+            tonic::Status,
+        >;
+    }
+    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata "quorate-keyspace" has its name or its origin.
+    /// Believe a response only after checking its checkpoint with the policy, and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have
+    /// the formats of https://c2sp.org. While authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
+    #[derive(Debug)]
+    pub struct LedgerServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> LedgerServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for LedgerServer<T>
+    where
+        T: Ledger,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.Ledger/Append" => {
+                    #[allow(non_camel_case_types)]
+                    struct AppendSvc<T: Ledger>(pub Arc<T>);
+                    impl<
+                        T: Ledger,
+                    > tonic::server::UnaryService<super::LedgerAppendRequest>
+                    for AppendSvc<T> {
+                        type Response = super::LedgerEntries;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerAppendRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::append(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = AppendSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Ledger/Get" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetSvc<T: Ledger>(pub Arc<T>);
+                    impl<T: Ledger> tonic::server::UnaryService<super::LedgerGetRequest>
+                    for GetSvc<T> {
+                        type Response = super::LedgerEntries;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerGetRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::get(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Ledger/Follow" => {
+                    #[allow(non_camel_case_types)]
+                    struct FollowSvc<T: Ledger>(pub Arc<T>);
+                    impl<
+                        T: Ledger,
+                    > tonic::server::ServerStreamingService<super::LedgerGetRequest>
+                    for FollowSvc<T> {
+                        type Response = super::LedgerEntries;
+                        type ResponseStream = T::FollowStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerGetRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::follow(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FollowSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Ledger/Prove" => {
+                    #[allow(non_camel_case_types)]
+                    struct ProveSvc<T: Ledger>(pub Arc<T>);
+                    impl<
+                        T: Ledger,
+                    > tonic::server::UnaryService<super::LedgerProveRequest>
+                    for ProveSvc<T> {
+                        type Response = super::LedgerState;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerProveRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::prove(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ProveSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Ledger/File" => {
+                    #[allow(non_camel_case_types)]
+                    struct FileSvc<T: Ledger>(pub Arc<T>);
+                    impl<T: Ledger> tonic::server::UnaryService<super::LedgerFileRequest>
+                    for FileSvc<T> {
+                        type Response = super::LedgerFile;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerFileRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::file(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = FileSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/quorate.v1.Ledger/Describe" => {
+                    #[allow(non_camel_case_types)]
+                    struct DescribeSvc<T: Ledger>(pub Arc<T>);
+                    impl<
+                        T: Ledger,
+                    > tonic::server::UnaryService<super::LedgerDescribeRequest>
+                    for DescribeSvc<T> {
+                        type Response = super::LedgerDescription;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerDescribeRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Ledger>::describe(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = DescribeSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for LedgerServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.Ledger";
+    impl<T> tonic::server::NamedService for LedgerServer<T> {
+        const NAME: &'static str = SERVICE_NAME;
+    }
+}
+/// Generated client implementations.
+pub mod ledger_operator_client {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
+    /// Instructions of operators to their own replicas. The call ignores the keyspace, and needs the role root.
+    #[derive(Debug, Clone)]
+    pub struct LedgerOperatorClient<T> {
+        inner: tonic::client::Grpc<T>,
+    }
+    impl<T> LedgerOperatorClient<T>
+    where
+        T: tonic::client::GrpcService<tonic::body::Body>,
+        T::Error: Into<StdError>,
+        T::ResponseBody: Body<Data = Bytes> + std::marker::Send + 'static,
+        <T::ResponseBody as Body>::Error: Into<StdError> + std::marker::Send,
+    {
+        pub fn new(inner: T) -> Self {
+            let inner = tonic::client::Grpc::new(inner);
+            Self { inner }
+        }
+        pub fn with_origin(inner: T, origin: Uri) -> Self {
+            let inner = tonic::client::Grpc::with_origin(inner, origin);
+            Self { inner }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> LedgerOperatorClient<InterceptedService<T, F>>
+        where
+            F: tonic::service::Interceptor,
+            T::ResponseBody: Default,
+            T: tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
+                >,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+        {
+            LedgerOperatorClient::new(InterceptedService::new(inner, interceptor))
+        }
+        /// Compress requests with the given encoding.
+        ///
+        /// This requires the server to support it otherwise it might respond with an
+        /// error.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.send_compressed(encoding);
+            self
+        }
+        /// Enable decompressing responses.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.inner = self.inner.accept_compressed(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_decoding_message_size(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.inner = self.inner.max_encoding_message_size(limit);
+            self
+        }
+        /// Lets a replica approve the next roster, or erase its data.
+        pub async fn instruct(
+            &mut self,
+            request: impl tonic::IntoRequest<super::LedgerInstruction>,
+        ) -> std::result::Result<
+            tonic::Response<super::LedgerInstructed>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = crate::codec::EtcdCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/quorate.v1.LedgerOperator/Instruct",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("quorate.v1.LedgerOperator", "Instruct"));
+            self.inner.unary(req, path, codec).await
+        }
+    }
+}
+/// Generated server implementations.
+pub mod ledger_operator_server {
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
+    use tonic::codegen::*;
+    /// Generated trait containing gRPC methods that should be implemented for use with LedgerOperatorServer.
+    #[async_trait]
+    pub trait LedgerOperator: std::marker::Send + std::marker::Sync + 'static {
+        /// Lets a replica approve the next roster, or erase its data.
+        async fn instruct(
+            &self,
+            request: tonic::Request<super::LedgerInstruction>,
+        ) -> std::result::Result<
+            tonic::Response<super::LedgerInstructed>,
+            tonic::Status,
+        >;
+    }
+    /// Instructions of operators to their own replicas. The call ignores the keyspace, and needs the role root.
+    #[derive(Debug)]
+    pub struct LedgerOperatorServer<T> {
+        inner: Arc<T>,
+        accept_compression_encodings: EnabledCompressionEncodings,
+        send_compression_encodings: EnabledCompressionEncodings,
+        max_decoding_message_size: Option<usize>,
+        max_encoding_message_size: Option<usize>,
+    }
+    impl<T> LedgerOperatorServer<T> {
+        pub fn new(inner: T) -> Self {
+            Self::from_arc(Arc::new(inner))
+        }
+        pub fn from_arc(inner: Arc<T>) -> Self {
+            Self {
+                inner,
+                accept_compression_encodings: Default::default(),
+                send_compression_encodings: Default::default(),
+                max_decoding_message_size: None,
+                max_encoding_message_size: None,
+            }
+        }
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
+        where
+            F: tonic::service::Interceptor,
+        {
+            InterceptedService::new(Self::new(inner), interceptor)
+        }
+        /// Enable decompressing requests with the given encoding.
+        #[must_use]
+        pub fn accept_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.accept_compression_encodings.enable(encoding);
+            self
+        }
+        /// Compress responses with the given encoding, if the client supports it.
+        #[must_use]
+        pub fn send_compressed(mut self, encoding: CompressionEncoding) -> Self {
+            self.send_compression_encodings.enable(encoding);
+            self
+        }
+        /// Limits the maximum size of a decoded message.
+        ///
+        /// Default: `4MB`
+        #[must_use]
+        pub fn max_decoding_message_size(mut self, limit: usize) -> Self {
+            self.max_decoding_message_size = Some(limit);
+            self
+        }
+        /// Limits the maximum size of an encoded message.
+        ///
+        /// Default: `usize::MAX`
+        #[must_use]
+        pub fn max_encoding_message_size(mut self, limit: usize) -> Self {
+            self.max_encoding_message_size = Some(limit);
+            self
+        }
+    }
+    impl<T, B> tonic::codegen::Service<http::Request<B>> for LedgerOperatorServer<T>
+    where
+        T: LedgerOperator,
+        B: Body + std::marker::Send + 'static,
+        B::Error: Into<StdError> + std::marker::Send + 'static,
+    {
+        type Response = http::Response<tonic::body::Body>;
+        type Error = std::convert::Infallible;
+        type Future = BoxFuture<Self::Response, Self::Error>;
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
+            Poll::Ready(Ok(()))
+        }
+        fn call(&mut self, req: http::Request<B>) -> Self::Future {
+            match req.uri().path() {
+                "/quorate.v1.LedgerOperator/Instruct" => {
+                    #[allow(non_camel_case_types)]
+                    struct InstructSvc<T: LedgerOperator>(pub Arc<T>);
+                    impl<
+                        T: LedgerOperator,
+                    > tonic::server::UnaryService<super::LedgerInstruction>
+                    for InstructSvc<T> {
+                        type Response = super::LedgerInstructed;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::LedgerInstruction>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as LedgerOperator>::instruct(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = InstructSvc(inner);
+                        let codec = crate::codec::EtcdCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
+            }
+        }
+    }
+    impl<T> Clone for LedgerOperatorServer<T> {
+        fn clone(&self) -> Self {
+            let inner = self.inner.clone();
+            Self {
+                inner,
+                accept_compression_encodings: self.accept_compression_encodings,
+                send_compression_encodings: self.send_compression_encodings,
+                max_decoding_message_size: self.max_decoding_message_size,
+                max_encoding_message_size: self.max_encoding_message_size,
+            }
+        }
+    }
+    /// Generated gRPC service name
+    pub const SERVICE_NAME: &str = "quorate.v1.LedgerOperator";
+    impl<T> tonic::server::NamedService for LedgerOperatorServer<T> {
         const NAME: &'static str = SERVICE_NAME;
     }
 }

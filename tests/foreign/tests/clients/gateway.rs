@@ -1,13 +1,12 @@
 //! Other people's test suites through the gateway: h2spec, gRPC's interoperability cases, and the tests of HTTP caches.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::path::Path;
+use std::process::Command;
 
 use serde_json::Value;
 
 use crate::harness::{Cluster, quorate};
-use crate::tools::{Following, finish_within, texts};
+use crate::tools::{Following, go_program, run, succeed};
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/gateway");
 const PLACE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/gateway");
@@ -17,30 +16,6 @@ fn command(program: impl AsRef<Path>, words: &str) -> Command {
     let mut command = Command::new(program.as_ref());
     command.args(words.split_whitespace()).current_dir(PLACE);
     command
-}
-
-/// The standard output of a program, and whether it has succeeded.
-fn run(mut command: Command) -> (String, Result<(), String>) {
-    command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let named = format!("{command:?}");
-    let output = finish_within(Duration::from_secs(600), command, "").expect(&named);
-    let (stdout, stderr) = texts(&output);
-    let failure = format!("{named}: {stdout}{stderr}");
-    (stdout, if output.status.success() { Ok(()) } else { Err(failure) })
-}
-
-fn succeed(command: Command) -> String {
-    let (stdout, result) = run(command);
-    result.map(|()| stdout).unwrap_or_else(|failure| panic!("{failure}"))
-}
-
-fn go_program(name: &str, package: &str) -> PathBuf {
-    for words in ["vet .".to_owned(), format!("build -mod=readonly -o {PLACE}/{name} {package}")] {
-        let mut go = command("go", &words);
-        go.current_dir(SOURCES);
-        succeed(go);
-    }
-    Path::new(PLACE).join(name)
 }
 
 /// A gateway with one route, and its port.
@@ -102,7 +77,7 @@ fn node(script: &str) -> Command {
 fn h2spec_passes_but_for_a_preface_that_could_be_http1() {
     let (_origin, address) = origin();
     let (_gateway, port) = gateway("h2spec", &format!("--to {address}"));
-    let h2spec = go_program("h2spec", "github.com/summerwind/h2spec/cmd/h2spec");
+    let h2spec = go_program("gateway", "h2spec", "github.com/summerwind/h2spec/cmd/h2spec");
     let (report, _) = run(command(h2spec, &format!("-h 127.0.0.1 -p {port} -o 10 -P /style.css")));
     let failed = report.lines().filter(|line| line.contains('×'));
     let others: Vec<_> =
@@ -113,9 +88,9 @@ fn h2spec_passes_but_for_a_preface_that_could_be_http1() {
 #[test]
 #[ignore = "needs Go and curl"]
 fn the_interoperability_cases_of_grpc_pass() {
-    let server = Following::spawn(command(go_program("server", "."), ""));
+    let server = Following::spawn(command(go_program("gateway", "server", "."), ""));
     let (_gateway, port) = gateway("grpc", &format!("--to {}", server.lines(1)[0]));
-    let client = go_program("client", "google.golang.org/grpc/interop/client");
+    let client = go_program("gateway", "client", "google.golang.org/grpc/interop/client");
     let cases = "empty_unary large_unary client_streaming server_streaming ping_pong empty_stream \
         timeout_on_sleeping_server cancel_after_begin cancel_after_first_response status_code_and_message \
         special_status_message custom_metadata unimplemented_method unimplemented_service";

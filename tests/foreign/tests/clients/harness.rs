@@ -20,7 +20,7 @@ use ports::{free_ports, were_taken};
 use process::Process;
 use tempfile::TempDir;
 
-/// How many members a cluster has.
+/// How many members a cluster has, unless it is for a ledger.
 const MEMBERS: usize = 3;
 /// How long a cluster may take to become ready, or to elect another leader.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -102,9 +102,18 @@ impl Cluster {
         self.members.iter().map(|member| found(member).expect("the log names it")).collect()
     }
 
+    /// Four members, as a ledger needs.
+    pub fn of_four() -> Cluster {
+        Cluster::of(4, &[])
+    }
+
     fn start_with(own: &[&str]) -> Cluster {
+        Cluster::of(MEMBERS, own)
+    }
+
+    fn of(size: usize, own: &[&str]) -> Cluster {
         for _ in 0..PORT_TRIES {
-            let mut cluster = Cluster::spawn(own);
+            let mut cluster = Cluster::spawn(size, own);
             match cluster.until_ready() {
                 Ok(()) => return cluster,
                 Err(log) if were_taken(&log) => {}
@@ -120,23 +129,23 @@ impl Cluster {
         SHARED.get_or_init(Cluster::start)
     }
 
-    fn spawn(own: &[&str]) -> Cluster {
+    fn spawn(size: usize, own: &[&str]) -> Cluster {
         let directory = tempfile::Builder::new()
             .prefix("foreign-")
             .tempdir_in(env!("CARGO_TARGET_TMPDIR"))
             .expect("create a data directory");
-        let ports = free_ports(3 * MEMBERS);
-        let (clients, peers) = ports.split_at(MEMBERS);
-        let initial = (0..MEMBERS).map(|i| format!("n{}=http://127.0.0.1:{}", i + 1, peers[i]));
+        let ports = free_ports(3 * size);
+        let (clients, peers) = ports.split_at(size);
+        let initial = (0..size).map(|i| format!("n{}=http://127.0.0.1:{}", i + 1, peers[i]));
         let initial = initial.collect::<Vec<_>>().join(",");
-        let members = (0..MEMBERS)
+        let members = (0..size)
             .map(|i| {
                 let endpoint = format!("127.0.0.1:{}", clients[i]);
                 let log = directory.path().join(format!("n{}.log", i + 1));
                 let (program, mut args) = server();
                 let data = directory.path().join(format!("n{}", i + 1));
                 args.extend(flags(i, &endpoint, peers[i], &initial, &data));
-                let spare = format!("127.0.0.1:{}", ports[2 * MEMBERS + i]);
+                let spare = format!("127.0.0.1:{}", ports[2 * size + i]);
                 args.extend(own.iter().map(|flag| flag.replace("SPARE", &spare)));
                 let process = Some(Process::spawn(&program, &args, &log, directory.path()));
                 Member { process, endpoint, spare, log }

@@ -25,6 +25,7 @@ mod eventsourcing;
 mod gateway;
 mod go_client;
 mod harness;
+mod ledger;
 mod node_etcd3;
 mod python;
 mod python_gateway;

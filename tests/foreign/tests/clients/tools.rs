@@ -195,3 +195,31 @@ pub fn texts(output: &Output) -> (String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr))
 }
+
+/// The standard output of a program, and whether it has succeeded.
+pub fn run(mut command: Command) -> (String, Result<(), String>) {
+    command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let named = format!("{command:?}");
+    let output = finish_within(Duration::from_secs(600), command, "").expect(&named);
+    let (stdout, stderr) = texts(&output);
+    let failure = format!("{named}: {stdout}{stderr}");
+    (stdout, if output.status.success() { Ok(()) } else { Err(failure) })
+}
+
+/// The standard output of a program that must succeed.
+pub fn succeed(command: Command) -> String {
+    let (stdout, result) = run(command);
+    result.map(|()| stdout).unwrap_or_else(|failure| panic!("{failure}"))
+}
+
+/// Vets the Go module in a directory of this package, and builds one of its programs.
+pub fn go_program(module: &str, name: &str, package: &str) -> PathBuf {
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(module).join(name);
+    let build = ["build", "-mod=readonly", "-o", program.to_str().expect("a text"), package];
+    for words in [&["vet", "."][..], &build] {
+        let mut go = Command::new("go");
+        go.args(words).current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(module));
+        succeed(go);
+    }
+    program
+}

@@ -112,7 +112,8 @@ fn row_of_rpc(rpc: Rpc) -> &'static str {
         MaintenanceAlarm | MaintenanceStatus | MaintenanceDefragment | MaintenanceHash => "",
         MaintenanceHashKV | MaintenanceSnapshot | MaintenanceDowngrade | CutBegin => "",
         IdsNext | IdsGetLayout | IdsSetLayout | MonitorWatch | FaultsApply => "",
-        LaboratoryList | LaboratoryPlay | LaboratoryCheck => "",
+        LaboratoryList | LaboratoryPlay | LaboratoryCheck | LedgerOperatorInstruct => "",
+        LedgerAppend | LedgerGet | LedgerFollow | LedgerFile | LedgerProve | LedgerDescribe => "",
         _ => panic!("{rpc:?} has no row"),
     }
 }

@@ -4,6 +4,7 @@
 //! tool, etcdutl, while Quorate keeps the three commands together.
 
 mod gaps;
+mod ledger;
 mod partial;
 pub mod progress;
 mod restore;

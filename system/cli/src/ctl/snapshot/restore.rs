@@ -162,6 +162,9 @@ fn tell(
             Some((_, keys)) if info.is_some_and(|info| info.kind() == KeyspaceKind::Causal) => {
                 format!("Keyspace {name}: {keys} keys, causal, on {members}")
             }
+            Some((_, entries)) if info.is_some_and(KeyspaceInfo::is_ledger) => {
+                format!("Keyspace {name}: {entries} entries, ledger, on {members}; it gets a new origin when 4 or more members run")
+            }
             Some((0, keys)) => format!("Keyspace {name}: {keys} keys, eventual, on {members}"),
             Some((revision, keys)) => {
                 format!("Keyspace {name}: {keys} keys at revision {revision}, on {members}")

@@ -42,6 +42,7 @@ acknowledged before, and with each write everything that its session had read an
 Users and roles are saved with the default keyspace. While authentication is on, the user needs the role root.
 A keyspace without a quorum cannot be saved: --without saves the others. --data-dir saves strong keyspaces only.
 An eventual or a causal keyspace is saved from the replicas that answer, and the command says what it may lack.
+A ledger is in no cut: it is saved up to a verified checkpoint after the cut.
 
 Examples:
   quorate snapshot save backup.db
@@ -256,7 +257,8 @@ impl Saving<'_> {
 
     /// True if the file has a list of keyspaces, and not only the content of one.
     fn has_list(&self, chosen: &[&KeyspaceInfo]) -> bool {
-        let needs_settings = chosen.iter().any(|it| is_leaderless(it) || it.sharding.is_some());
+        let needs_settings =
+            chosen.iter().any(|it| is_leaderless(it) || it.is_ledger() || it.sharding.is_some());
         self.wanted.is_all || self.base.is_some() || chosen.len() > 1 || needs_settings
     }
 
@@ -390,7 +392,7 @@ const NO_CUT: &str = "The keyspaces were saved one after the other, because a co
 const TOO_OLD: &str = "eventual keyspaces are saved only when all members have feature level 7";
 
 /// Why a keyspace is not in the file.
-enum NotCopied {
+pub enum NotCopied {
     /// The stream did not begin, so the file is unchanged.
     Refused(Error),
     /// The stream ended with an error.
@@ -410,6 +412,9 @@ async fn copy(
     partial: &mut Partial,
     version: &mut String,
 ) -> Result<Vec<KeyspaceReplica>, NotCopied> {
+    if keyspace.is_ledger() {
+        return super::ledger::copy(client, keyspace, partial).await.map(|()| Vec::new());
+    }
     let client = match is_leaderless(keyspace) {
         true => client.clone(),
         false => keeper(client, list, keyspace).await.map_err(NotCopied::Refused)?,

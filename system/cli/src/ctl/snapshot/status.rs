@@ -132,6 +132,9 @@ fn read_keyspaces(
         let mut backup = file.backup(&saved)?;
         let (revision, keys) = if crate::ctl::keyspace::is_leaderless(&saved.info) {
             (0, backup.entries(reading, |_| Ok(()))?)
+        } else if saved.info.is_ledger() {
+            // The last record has the checkpoint.
+            (0, backup.entries(reading, |_| Ok(()))?.saturating_sub(1))
         } else {
             backup.summary(reading).map(|summary| (summary.revision, summary.keys))?
         };
@@ -223,6 +226,9 @@ impl Saved {
         ];
         let numbers = all.into_iter().filter(|(_, value)| *value > 0);
         let mut all: Vec<_> = numbers.map(|(name, value)| (name, value.into())).collect();
+        if self.info.is_ledger() {
+            all.insert(0, ("kind", "ledger".into()));
+        }
         if let Some(conflicts) = crate::ctl::keyspace::conflicts(&self.info) {
             all.insert(0, ("kind", crate::ctl::keyspace::kind(&self.info).into()));
             all.push(("conflicts", conflicts.into()));

@@ -82,10 +82,7 @@ fn read_stopped(
     partial.finish(path)?;
     lines.extend(wanted.misses("other members keep them", survivor.elsewhere.iter()));
     lines.extend(
-        wanted.misses(
-            "they are eventual or causal and need running members",
-            survivor.eventual.iter(),
-        ),
+        wanted.misses("they are not strong and need running members", survivor.eventual.iter()),
     );
     let sharded = survivor.keyspaces.iter().filter(is_sharded).map(|it| &it.info);
     let sharded = sharded.filter(|info| whole_name(info) == info.name).map(|info| &info.name);
@@ -137,6 +134,6 @@ fn choose_left<'a>(
 
 fn cannot_save_eventual(name: &str) -> String {
     format!(
-        "keyspace {name:?} is eventual or causal, and --data-dir saves strong keyspaces only: save it from a running cluster"
+        "keyspace {name:?} is eventual, causal or a ledger, and --data-dir saves strong keyspaces only: save it from a running cluster"
     )
 }

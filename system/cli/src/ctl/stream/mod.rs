@@ -1,7 +1,7 @@
 //! `stream`: appends events, reads them and subscribes to them. [`group`] has the commands for consumer groups.
 
 mod group;
-mod print;
+pub mod print;
 
 use std::ffi::OsString;
 use std::io::Read as _;

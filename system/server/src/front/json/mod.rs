@@ -18,6 +18,7 @@ pub mod transcode;
 
 use crate::front::call_bodies::ResponseBody;
 use bytes::Bytes;
+pub use error::http_status;
 use error::refusal;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use http::{Method, Request, Response, Version};

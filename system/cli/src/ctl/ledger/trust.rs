@@ -1,0 +1,123 @@
+//! What the commands remember of ledgers: for each origin a file `NAME/HEX` with the policy and the newest checkpoint.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use quorate_client::Client;
+use quorate_client::ledger::{Ledger, Policy, Trusted};
+use quorate_client::native::LedgerDescribeRequest;
+
+use super::files;
+use crate::ctl::failure::Failure;
+use crate::ctl::global::Global;
+
+/// A ledger whose client knows what earlier commands have verified. It has a policy.
+pub struct Opened {
+    pub client: Client,
+    pub ledger: Ledger,
+}
+
+/// The file of an origin, or the directory of a name; `None` without a home, or for a text that is neither.
+fn place_of(name: &str) -> Option<PathBuf> {
+    let set =
+        |variable| std::env::var_os(variable).map(PathBuf::from).filter(|it| it.is_absolute());
+    let state = set("XDG_STATE_HOME").or_else(|| Some(set("HOME")?.join(".local/state")))?;
+    let is_plain = |part: &str| part.starts_with(|it: char| it.is_ascii_alphanumeric());
+    name.split('/').all(is_plain).then(|| state.join("quorate/ledgers").join(name))
+}
+
+fn remembered(origin: &str) -> Result<Option<Trusted>, Failure> {
+    place_of(origin).filter(|path| path.is_file()).map(|path| files::read_policy(&path)).transpose()
+}
+
+/// The origins that are remembered under a name.
+fn origins(name: &str) -> Vec<String> {
+    let entries =
+        place_of(name).and_then(|directory| directory.read_dir().ok()).into_iter().flatten();
+    let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    names.filter(|it| !it.contains('.')).map(|hex| format!("{name}/{hex}")).collect()
+}
+
+impl Opened {
+    /// The ledger in `--keyspace`, or else the one of the policy.
+    pub async fn new(
+        global: &Global,
+        policy: Option<&Path>,
+        accepts_any: bool,
+    ) -> Result<Opened, Failure> {
+        let pinned = policy.map(files::read_policy).transpose()?;
+        let name = global.keyspace()?.or(pinned.as_ref().map(|it| it.policy.origin()));
+        let name =
+            name.ok_or_else(|| Failure::arguments("name the ledger with --keyspace"))?.to_owned();
+        Opened::named(&global.client_of_cluster()?, &name, pinned, accepts_any).await
+    }
+
+    /// With `accepts_any`, the ledger may have another origin than those that had its name before.
+    pub async fn named(
+        client: &Client,
+        name: &str,
+        pinned: Option<Trusted>,
+        accepts_any: bool,
+    ) -> Result<Opened, Failure> {
+        let (ledger, client, known) = (client.ledger(name)?, client.keyspace(name)?, origins(name));
+        let origin = match (&pinned, &known[..]) {
+            (Some(pinned), _) => pinned.policy.origin().to_owned(),
+            (None, []) => name.to_owned(),
+            (None, [only]) if !accepts_any => only.clone(),
+            (None, [first, ..]) => {
+                let told = client.ledger_describe(LedgerDescribeRequest {}).await?.origin;
+                // With the first one, the member explains the difference.
+                if accepts_any || known.contains(&told) { told } else { first.clone() }
+            }
+        };
+        let trusted = match (remembered(&origin)?, pinned) {
+            (Some(mut stored), Some(pinned)) => {
+                Arc::make_mut(&mut stored.policy).follow(&pinned.policy).map(|()| Some(stored))?
+            }
+            (stored, pinned) => stored.or(pinned),
+        };
+        match trusted {
+            Some(trusted) => ledger.trust(trusted),
+            None => {
+                let origin = ledger.local_checkpoint().await?.checkpoint.origin.clone();
+                if !accepts_any && origin != name {
+                    eprintln!(
+                        "Trusting {origin}, which is seen for the first time. --policy names the keys to expect."
+                    );
+                }
+            }
+        }
+        Ok(Opened { client, ledger })
+    }
+
+    pub fn policy(&self) -> Arc<Policy> {
+        self.ledger.trusted().expect("it has one since it was opened").policy
+    }
+
+    /// Stores what the client has verified, unless another command has stored more. A failure is only reported.
+    pub fn save(&self) {
+        let progress = |it: &Trusted| {
+            (it.newest.as_ref().map(|it| it.checkpoint.size), it.policy.epochs().len())
+        };
+        let Some(trusted) = self.ledger.trusted().filter(|it| it.newest.is_some()) else { return };
+        let Some(path) = place_of(trusted.policy.origin()) else { return };
+        let store = || {
+            let directory = path.parent().expect("an origin has two parts");
+            std::fs::create_dir_all(directory)?;
+            let lock = std::fs::File::open(directory)?;
+            lock.lock()?;
+            match files::read_policy(&path)
+                .is_ok_and(|stored| progress(&stored) >= progress(&trusted))
+            {
+                true => Ok(()),
+                false => quorate_storage::files::replace(&path, trusted.to_string().as_bytes()),
+            }
+        };
+        if let Err(error) = store() {
+            eprintln!(
+                "Warning: the checkpoint cannot be remembered in {}: {error}",
+                path.display()
+            );
+        }
+    }
+}

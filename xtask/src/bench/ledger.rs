@@ -1,0 +1,274 @@
+//! `xtask bench ledger`: compares a ledger of four replicas with four validators of CometBFT, and measures a large ledger.
+//!
+//! Quorate's client waits for a signed checkpoint, and verifies it. That of CometBFT waits for the block when
+//! the latency is measured. For the throughput it only fills the mempools, and a round ends when they are empty.
+
+use super::cluster::free_ports;
+use super::cometbft::{self, Rpc};
+use super::cpu;
+use super::failure::{Failure, Result, file_failure, io_failure, wrong};
+use super::redis::median;
+use super::server::{Server, member_flags};
+use bytes::Bytes;
+use clap::Args;
+use quorate_client::ledger::Ledger;
+use quorate_client::native::LedgerDescribeRequest;
+use quorate_client::{Client, Options};
+use quorate_storage::engine::{self, Generations};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+const ROUND: Duration = Duration::from_secs(3);
+const MILLION: u64 = 1_000_000;
+
+/// Options of `xtask bench ledger`.
+#[derive(Args)]
+pub struct LedgerArguments {
+    /// The quorate to measure.
+    #[arg(long, env = "QUORATE_BIN", default_value = "target/release/quorate")]
+    quorate_bin: PathBuf,
+    /// cometbft 1.0; without it, Quorate is measured alone.
+    #[arg(long)]
+    cometbft_bin: Option<PathBuf>,
+    /// Rounds of three seconds for each line; the report shows the medians.
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=99))]
+    rounds: u32,
+    /// The millions of entries in the large ledger; 0 leaves it out.
+    #[arg(long, default_value_t = 10)]
+    millions: u64,
+}
+
+/// Four members.
+struct Members<'a> {
+    binary: PathBuf,
+    directory: &'a Path,
+    ports: Vec<u16>,
+    servers: Vec<Server>,
+}
+
+impl Members<'_> {
+    fn serve(&self, node: usize) -> Result<Server> {
+        let (mut command, data) = (Command::new(&self.binary), self.data(node));
+        command.args(member_flags(node, self.ports[node], &self.ports[4..], &data));
+        let name = ["n0", "n1", "n2", "n3"][node];
+        let server = Server::start(name, self.ports[node], &mut command, self.directory)?;
+        server.until("clients", |_| Ok(true)).map(|()| server)
+    }
+
+    fn data(&self, node: usize) -> PathBuf {
+        self.directory.join(format!("n{node}"))
+    }
+
+    fn run(&self, line: &str) -> Result<Vec<u8>> {
+        let mut command = Command::new(&self.binary);
+        command.args(line.split(' ')).arg(format!("--endpoints=127.0.0.1:{}", self.ports[0]));
+        match command.current_dir(self.directory).env("XDG_STATE_HOME", self.directory).output() {
+            Ok(output) if output.status.success() => Ok(output.stdout),
+            other => Err(Failure::Wrong(format!("`{line}` has failed: {other:?}"))),
+        }
+    }
+
+    /// A client that prefers this member.
+    fn client(&self, node: usize) -> Result<Client> {
+        let endpoint = |at| format!("127.0.0.1:{}", self.ports[(node + at) % 4]);
+        let (endpoints, request_timeout) = ((0..4).map(endpoint).collect(), Some(10 * ROUND));
+        Client::new(Options { endpoints, request_timeout, ..Options::default() }).map_err(wrong)
+    }
+
+    /// Creates a ledger, and returns a client for each member.
+    fn create(&self, name: &str) -> Result<Vec<Ledger>> {
+        let create = format!("keyspace create {name} --kind ledger");
+        self.servers[0].until("ledgers", |_| Ok(self.run(&create).is_ok()))?;
+        (0..4).map(|node| self.client(node)?.ledger(name).map_err(wrong)).collect()
+    }
+}
+
+async fn append(ledger: &Ledger, count: usize, bytes: usize) -> Result<u64> {
+    static SENT: AtomicU64 = AtomicU64::new(0);
+    let id = || SENT.fetch_add(1, Ordering::Relaxed);
+    let entries = (0..count).map(|_| Bytes::from(format!("{:0bytes$x}", id()))).collect();
+    ledger.append_once(&id().to_string(), entries).await.map(|_| count as u64).map_err(wrong)
+}
+
+/// The median time of the calls in one round, in milliseconds.
+async fn latency(mut call: impl AsyncFnMut() -> Result<u64>) -> Result<f64> {
+    let (begun, mut times) = (Instant::now(), Vec::new());
+    while begun.elapsed() < ROUND {
+        let sent = Instant::now();
+        call().await?.checked_sub(1).ok_or_else(|| wrong("an entry was not committed"))?;
+        times.push(sent.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(median(&mut times))
+}
+
+/// The entries for each second of the clock, and for each second of the servers' processor time.
+async fn rates(servers: &[Server], load: impl Future<Output = Result<u64>>) -> Result<[f64; 2]> {
+    let used = || servers.iter().map(|it| cpu::time_of(it.child.id())).sum::<Result<Duration>>();
+    let (before, begun) = (used()?, Instant::now());
+    let entries = load.await? as f64;
+    Ok([begun.elapsed(), used()? - before].map(|time| entries / time.as_secs_f64()))
+}
+
+/// Appends from many clients, each while `goes_on` says so.
+async fn load(
+    ledgers: &[Ledger],
+    (clients, batch, bytes): (usize, usize, usize),
+    goes_on: impl Fn(u64) -> bool + Copy + Send + 'static,
+) -> Result<u64> {
+    let writers = ledgers.iter().cycle().take(clients).cloned().map(|ledger| async move {
+        let mut count = 0;
+        while goes_on(count) {
+            count += append(&ledger, batch, bytes).await?;
+        }
+        Ok(count)
+    });
+    JoinSet::from_iter(writers).join_all().await.into_iter().sum()
+}
+
+async fn load_cometbft(validators: &[Server], batch: usize) -> Result<u64> {
+    let (begun, ports) = (Instant::now(), validators.iter().map(|it| it.port));
+    let writers = ports.clone().cycle().take(16).map(|port| async move {
+        let (mut rpc, mut count) = (Rpc::connect(port).await?, 0);
+        while begun.elapsed() < ROUND {
+            let taken = rpc.send("sync", batch).await?;
+            count += taken;
+            if taken < batch as u64 {
+                sleep(Duration::from_millis(50)).await;
+            }
+        }
+        Ok(count)
+    });
+    let count = JoinSet::from_iter(writers).join_all().await.into_iter().sum();
+    for port in ports {
+        while !Rpc::connect(port).await?.is_idle().await? {
+            ROUND.checked_sub(begun.elapsed() / 20).ok_or_else(|| wrong("CometBFT is stuck"))?;
+            sleep(Duration::from_millis(20)).await;
+        }
+    }
+    count
+}
+
+async fn compare(members: &Members<'_>, validators: &[Server], rounds: u32) -> Result<()> {
+    let (ledgers, mut results) = (members.create("small")?, [Vec::new(), Vec::new()]);
+    for round in 0..rounds as usize {
+        let mut ours = vec![latency(async || append(&ledgers[round % 4], 1, 256).await).await?];
+        for (clients, batch) in [(512, 1), (64, 100)] {
+            let begun = Instant::now();
+            let load = load(&ledgers, (clients, batch, 256), move |_| begun.elapsed() < ROUND);
+            ours.extend(rates(&members.servers, load).await?);
+        }
+        results[0].push(ours);
+        // The members compact what they have written.
+        sleep(ROUND).await;
+        let Some(validator) = validators.get(round % 4) else { continue };
+        let mut rpc = Rpc::connect(validator.port).await?;
+        let mut theirs = vec![latency(async || rpc.send("commit", 1).await).await?];
+        for batch in [1, 100] {
+            theirs.extend(rates(validators, load_cometbft(validators, batch)).await?);
+        }
+        results[1].push(theirs);
+    }
+    println!("{:<44} {:>10} {:>10} {:>7}", "", "Quorate", "CometBFT", "ratio");
+    let lines = [
+        "milliseconds to commit, one client",
+        "entries/s, one in each call",
+        "  for each second of processor time",
+        "entries/s, 100 in each call",
+        "  for each second of processor time",
+    ];
+    for (at, line) in lines.into_iter().enumerate() {
+        let [ours, theirs] = results.each_ref().map(|rounds| match &rounds[..] {
+            [] => f64::NAN,
+            rounds => median(&mut Vec::from_iter(rounds.iter().map(|it| it[at]))),
+        });
+        println!("{line:<44} {ours:>10.1} {theirs:>10.1} {:>7.2}", ours / theirs);
+    }
+    Ok(())
+}
+
+/// Kills the primary while a client appends, and prints the longest time of an append.
+async fn kill_primaries(members: &mut Members<'_>, rounds: u32) -> Result<()> {
+    let (ledgers, mut pauses) = (members.create("killed")?, Vec::new());
+    let client = members.client(0)?.keyspace("killed").map_err(wrong)?;
+    for round in 0..rounds as usize {
+        let described = client.ledger_describe(LedgerDescribeRequest {}).await.map_err(wrong)?;
+        let primary = described.replicas.iter().find(|it| it.primary);
+        let primary = primary.and_then(|it| it.name[1..].parse::<usize>().ok());
+        let primary = primary.ok_or_else(|| wrong("the ledger has no primary"))?;
+        let (begun, mut longest) = (Instant::now(), Duration::ZERO);
+        while begun.elapsed() < ROUND {
+            if begun.elapsed() > ROUND / 3 {
+                members.servers[primary].child.kill().map_err(io_failure("kill a member"))?;
+            }
+            let sent = Instant::now();
+            append(&ledgers[round % 4], 1, 256).await?;
+            longest = longest.max(sent.elapsed());
+        }
+        pauses.push(longest);
+        members.servers[primary] = members.serve(primary)?;
+        sleep(ROUND).await;
+    }
+    println!("longest append when the primary is killed: {pauses:.2?}");
+    Ok(())
+}
+
+/// Fills a ledger: a million entries of 256 bytes, and then entries of 32 bytes. It ends the members.
+async fn measure_large(mut members: Members<'_>, millions: u64) -> Result<()> {
+    let (ledgers, mut memory) = (members.create("large")?, Vec::new());
+    for million in 0..millions {
+        let bytes = if million == 0 { 256 } else { 32 };
+        load(&ledgers, (8, 1_000, bytes), |count| count < MILLION / 8).await?;
+        memory.push(cpu::memory_of(members.servers[0].child.id())?.rss >> 20);
+        if million == 0 {
+            members.run("ledger export tiles --keyspace large")?;
+            let begun = Instant::now();
+            members.run("ledger verify tiles --policy tiles/policy")?;
+            println!("`ledger verify` of a million entries: {:.2?}", begun.elapsed());
+        }
+    }
+    println!("MiB of a member's memory after each million: {memory:?}");
+    let policy = ledgers[0].trusted().ok_or_else(|| wrong("there is no policy"))?.policy;
+    sleep(ROUND).await;
+    members.servers.clear();
+    let directory = quorate_storage::DataDir::open(members.data(0)).map_err(wrong)?;
+    let path = directory.group_state_path(1 << 62 | policy.founding().number() >> 2);
+    let generations = Generations::open(&path, engine::Options::small()).map_err(wrong)?;
+    let (engine, mut dice) =
+        (generations.open_current().map_err(wrong)?, quorate_base::Dice::new(1));
+    let size = quorate_ledger::Reader::new(&engine).checkpoint().map_err(wrong)?.1.size;
+    let mut times = Vec::new();
+    for _ in 0..20_000 {
+        let (index, begun) = (dice.below(size), Instant::now());
+        let proof = quorate_ledger::Reader::new(&engine).proof(index).map_err(wrong)?;
+        times.push(begun.elapsed().as_secs_f64() * 1e6);
+        policy.check_proof(&proof).map_err(wrong)?;
+    }
+    let (median, p99) = (median(&mut times), times[times.len() * 99 / 100]);
+    println!("a random one of {size} entries with its proof: {median:.0} µs, p99 {p99:.0} µs");
+    Ok(())
+}
+
+/// Runs the benchmark, and prints its results.
+pub fn run(
+    LedgerArguments { quorate_bin, cometbft_bin, rounds, millions }: &LedgerArguments,
+) -> Result<()> {
+    let directory = tempfile::Builder::new().prefix("bench-ledger").tempdir_in("target");
+    let directory = directory.map_err(io_failure("create a directory in target"))?;
+    let directory = &directory.path().canonicalize().map_err(io_failure("find target"))?;
+    let binary = quorate_bin.canonicalize().map_err(file_failure("find", quorate_bin))?;
+    let mut members = Members { binary, directory, ports: free_ports(8)?, servers: Vec::new() };
+    members.servers = (0..4).map(|node| members.serve(node)).collect::<Result<_>>()?;
+    let validators = cometbft_bin.as_ref().map(|it| cometbft::start(it, &directory.join("comet")));
+    let validators = validators.transpose()?.unwrap_or_default();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(io_failure("start a runtime"))?.block_on(async {
+        compare(&members, &validators, *rounds).await?;
+        drop(validators);
+        kill_primaries(&mut members, *rounds).await?;
+        if *millions > 0 { measure_large(members, *millions).await } else { Ok(()) }
+    })
+}
