@@ -28,8 +28,8 @@
 //! # Formats
 //!
 //! Notes, checkpoints, proofs and tiles are those of [C2SP](https://c2sp.org): `signed-note`, `tlog-checkpoint`,
-//! `tlog-proof`, `tlog-tiles` and `tlog-witness`. The crates that have them bring a second library of cryptography, so they are not
-//! used.
+//! `tlog-proof`, `tlog-tiles` and `tlog-witness`. The crates that have them bring a second library of cryptography, so
+//! they are not used.
 //!
 //! # Left out, and what that costs
 //!

@@ -373,13 +373,7 @@ impl Policy {
         proof: &[Hash],
     ) -> Result<Checkpoint> {
         let new = self.check(note)?;
-        if new.size < seen.size {
-            Err(Error::Shorter { seen: seen.size, offered: new.size })
-        } else if !tree::is_consistent((seen.size, seen.root), (new.size, new.root), proof) {
-            Err(Error::Forked { seen: seen.size, offered: new.size })
-        } else {
-            Ok(new)
-        }
+        new.check_contains(seen, proof).map(|()| new)
     }
 }
 

@@ -28,6 +28,21 @@ pub struct Checkpoint {
     pub root: Hash,
 }
 
+impl Checkpoint {
+    /// Checks the proof that this checkpoint contains one that was seen before.
+    ///
+    /// # Errors
+    /// [`Error::Shorter`] or [`Error::Forked`].
+    pub fn check_contains(&self, old: &Checkpoint, proof: &[Hash]) -> Result<()> {
+        let (seen, offered) = (old.size, self.size);
+        match crate::tree::is_consistent((seen, old.root), (offered, self.root), proof) {
+            _ if offered < seen => Err(Error::Shorter { seen, offered }),
+            false => Err(Error::Forked { seen, offered }),
+            true => Ok(()),
+        }
+    }
+}
+
 impl fmt::Display for Checkpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}\n{}\n{}", self.origin, self.size, self.root)

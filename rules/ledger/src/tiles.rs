@@ -217,8 +217,8 @@ impl Builder {
     }
 }
 
-/// Checks that files have exactly the ledger of a checkpoint, by computing all hashes from the entries. `take` gets each
-/// entry, before the check has ended.
+/// Checks that files have exactly the ledger of a checkpoint, by computing all hashes from the entries. `take` gets
+/// each entry, before the check has ended.
 ///
 /// # Errors
 /// The first file that is missing or wrong.

@@ -1,4 +1,5 @@
-//! The open successor of [`Command`] and [`Action`]. These two are closed, so every new kind of command is a variant of [`Effect`].
+//! The open successor of [`Command`] and [`Action`]. These two are closed, so every new kind of command is a variant of
+//! [`Effect`].
 
 use crate::applier::Applier;
 use crate::engine::{Engine, EngineError};
@@ -26,7 +27,8 @@ pub enum Effect {
     Action(Action),
     /// An action that a service needs in order to delete data. The NOSPACE alarm does not refuse it.
     Reclaim(Action),
-    /// Creates or changes the record of a ledger. The answer is that of a transaction, which has succeeded if the record had the present version.
+    /// Creates or changes the record of a ledger. The answer is that of a transaction, which has succeeded if the
+    /// record had the present version.
     PutLedger(Box<LedgerRecord>),
     /// Deletes the record of the ledger with this id.
     DeleteLedger(u64),

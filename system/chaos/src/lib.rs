@@ -8,9 +8,9 @@
 //! changer   changed ──┘
 //! ```
 //!
-//! The cluster is a local one of the crate `quorate-local`: a new one, or one that already runs. The faults are those of
-//! `quorate node` and the membership changes those of `quorate member`. The clients use the public API, and the judges
-//! use no internal data of the members. Both are those of `quorate-workloads`, which also run in the simulator.
+//! The cluster is a local one of the crate `quorate-local`: a new one, or one that already runs. The faults are those
+//! of `quorate node` and the membership changes those of `quorate member`. The clients use the public API, and the
+//! judges use no internal data of the members. Both are those of `quorate-workloads`, which also run in the simulator.
 
 #![deny(missing_docs)]
 
@@ -105,8 +105,8 @@ pub enum Cluster {
     New {
         /// The number of members.
         nodes: u16,
-        /// The directory of its data, which stays there; `None` for a directory in [`Options::out`] that is deleted when
-        /// every promise was kept.
+        /// The directory of its data, which stays there; `None` for a directory in [`Options::out`] that is deleted
+        /// when every promise was kept.
         data_dir: Option<PathBuf>,
         /// Additional flags of `quorate serve` for every member.
         flags: Vec<String>,
@@ -126,7 +126,8 @@ pub enum News<'a> {
     Judged(&'a Report),
 }
 
-/// Runs a test, and returns [`Report::code`]. Blocks. The first Ctrl-C ends the faults, the second one ends the process.
+/// Runs a test, and returns [`Report::code`]. Blocks. The first Ctrl-C ends the faults, the second one ends the
+/// process.
 ///
 /// The calling program must be `quorate`: it also runs as the members, and as `quorate member replace`.
 ///

@@ -1,4 +1,5 @@
-//! `quorate up`: runs a cluster of real processes on this machine until Ctrl-C. The crate `quorate-local` does the work.
+//! `quorate up`: runs a cluster of real processes on this machine until Ctrl-C. The crate `quorate-local` does the
+//! work.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -1,6 +1,7 @@
 //! The gRPC services: those of each keyspace, and those of the cluster.
 //!
-//! The services of a keyspace are made for each call, which costs less than the allocations and clones of tonic's router.
+//! The services of a keyspace are made for each call, which costs less than the allocations and clones of tonic's
+//! router.
 
 use crate::data::DataService;
 use crate::etcd::auth::AuthService;

@@ -299,8 +299,8 @@ impl Acceptor {
         Answer::Welcome { incarnation, known, name, client_urls }
     }
 
-    /// Returns the peer URLs under which the sender of a greeting is already connected, if they differ from those in the
-    /// greeting. A member that moved is accepted as soon as the connections from its old address have ended.
+    /// Returns the peer URLs under which the sender of a greeting is already connected, if they differ from those in
+    /// the greeting. A member that moved is accepted as soon as the connections from its old address have ended.
     fn connected_from_elsewhere(&self, hello: &Hello) -> Option<String> {
         let active_peers = self.active_peers.borrow();
         let active = active_peers.get(&hello.from).filter(|active| active.connections > 0)?;
@@ -327,7 +327,8 @@ impl Acceptor {
         }
     }
 
-    /// Passes a peer's gossip to its task until the connection ends. The messages are small, so the buffer of the greeting is enough.
+    /// Passes a peer's gossip to its task until the connection ends. The messages are small, so the buffer of the
+    /// greeting is enough.
     async fn receive_gossip(
         &self,
         from: NodeId,
@@ -403,7 +404,8 @@ impl Acceptor {
                 // The peer will connect again and then be told that it was removed.
                 return Ok(());
             }
-            // Log entries in memory keep the buffer that they were read into, so it is filled before another one is allocated.
+            // Log entries in memory keep the buffer that they were read into, so it is filled before another one is
+            // allocated.
             if buffer.capacity() - buffer.len() < SMALLEST_READ {
                 buffer.reserve(READ_BUFFER);
             }

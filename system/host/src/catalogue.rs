@@ -1,6 +1,7 @@
 //! The catalogue thread: opens and removes the groups of this member as the catalogue says.
 //!
-//! [`quorate_node::catalogue`] decides what to do. A thread of its own does it, because opening and removing a state uses the disk.
+//! [`quorate_node::catalogue`] decides what to do. A thread of its own does it, because opening and removing a state
+//! uses the disk.
 
 use crate::group::{Group, OpenState};
 use crate::ledger::is_ledger;

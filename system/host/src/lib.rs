@@ -25,29 +25,38 @@
 //!
 //! # What the host takes care of
 //!
-//! - **Durability.** The log thread collects new writes while a sync runs, and writes them together afterwards. The state engine has no journal:
-//!   the log keeps its entries until the engine has synced their effects. The applied index is in the same batch as the data that it describes.
-//!   All engines of a process share a cache, threads and a memory budget.
-//! - **Unknown outcomes.** Every command has an operation id. A member repeats its clients' commands when the leader changes, and the applier
-//!   ignores an id that it has applied before, also after a restart or a snapshot.
-//! - **Watches.** A watcher is a cursor, and has no queue. Recent events come from a buffer that encodes each event once, older ones from the
-//!   state engine (`event_buffer`). `watch_index.rs` finds the watchers of a changed key.
-//! - **Leases.** Only the leader counts their time. Its revocations carry its term, so a deposed leader revokes nothing. A leader without a quorum renews nothing.
-//! - **Members.** The replicated table of members says who belongs to the cluster, and the configuration of Raft says who votes. The leader changes the
-//!   configuration until it matches the table (`node/strong/reconfigure.rs`), and `peers/set.rs` opens and closes connections accordingly.
-//!   Gossip (`gossip.rs`) only says which members to avoid, and needs no disk and no quorum.
-//! - **A lost disk.** Each member records the incarnation of every peer's directory (`peers/known_peers.rs`). A member with an empty directory asks the
-//!   others before it votes (`peers/admit.rs`). `log_end.rs` notices a log that has lost its end.
-//! - **Keyspaces.** Members open, move and remove groups as the catalogue says: `node/catalogue.rs` decides, and `catalogue.rs` does it. A group
-//!   without work costs a turn nothing. Leaderless replicas have a thread and connections of their own, because they read the keys that they merge.
-//!   A causal read that need not wait uses the published view, without that thread.
-//! - **Cuts.** Messages between members and session tokens carry the number of the newest cut. A Raft group records a cut with a log entry before its
-//!   next command (`cut.rs`), a leaderless replica before its next input, and each pins its view.
-//! - **Backups.** A member streams the state of one keyspace ([`backup`]); that of a leaderless one is merged from its replicas (`eventual/whole.rs`).
-//!   [`offline`] makes a data directory from a file. After a restore, the members agree on a new history id, which tokens and subscriptions carry.
-//! - **Members that differ.** Every write updates a checksum of the state. Members compare checksums, or hashes of everything (`compare.rs`).
+//! - **Durability.** The log thread collects new writes while a sync runs, and writes them together afterwards. The
+//!   state engine has no journal: the log keeps its entries until the engine has synced their effects. The applied
+//!   index is in the same batch as the data that it describes. All engines of a process share a cache, threads and a
+//!   memory budget.
+//! - **Unknown outcomes.** Every command has an operation id. A member repeats its clients' commands when the leader
+//!   changes, and the applier ignores an id that it has applied before, also after a restart or a snapshot.
+//! - **Watches.** A watcher is a cursor, and has no queue. Recent events come from a buffer that encodes each event
+//!   once, older ones from the state engine (`event_buffer`). `watch_index.rs` finds the watchers of a changed key.
+//! - **Leases.** Only the leader counts their time. Its revocations carry its term, so a deposed leader revokes
+//!   nothing. A leader without a quorum renews nothing.
+//! - **Members.** The replicated table of members says who belongs to the cluster, and the configuration of Raft says
+//!   who votes. The leader changes the configuration until it matches the table (`node/strong/reconfigure.rs`), and
+//!   `peers/set.rs` opens and closes connections accordingly. Gossip (`gossip.rs`) only says which members to avoid,
+//!   and needs no disk and no quorum.
+//! - **A lost disk.** Each member records the incarnation of every peer's directory (`peers/known_peers.rs`). A member
+//!   with an empty directory asks the others before it votes (`peers/admit.rs`). `log_end.rs` notices a log that has
+//!   lost its end.
+//! - **Keyspaces.** Members open, move and remove groups as the catalogue says: `node/catalogue.rs` decides, and
+//!   `catalogue.rs` does it. A group without work costs a turn nothing. Leaderless replicas have a thread and
+//!   connections of their own, because they read the keys that they merge. A causal read that need not wait uses the
+//!   published view, without that thread.
+//! - **Cuts.** Messages between members and session tokens carry the number of the newest cut. A Raft group records a
+//!   cut with a log entry before its next command (`cut.rs`), a leaderless replica before its next input, and each pins
+//!   its view.
+//! - **Backups.** A member streams the state of one keyspace ([`backup`]); that of a leaderless one is merged from its
+//!   replicas (`eventual/whole.rs`). [`offline`] makes a data directory from a file. After a restore, the members agree
+//!   on a new history id, which tokens and subscriptions carry.
+//! - **Members that differ.** Every write updates a checksum of the state. Members compare checksums, or hashes of
+//!   everything (`compare.rs`).
 //! - **Time.** The time of day may step in both directions (`clock.rs`). Durations use the monotonic clock.
-//! - **Disk and descriptors.** Writes that add data pass `full_disks.rs`. `descriptors.rs` divides the limit of open files.
+//! - **Disk and descriptors.** Writes that add data pass `full_disks.rs`. `descriptors.rs` divides the limit of open
+//!   files.
 //!
 //! Deliberately absent: retries of a failed sync, sleeping to make batches larger, and locks held during
 //! a wait.
@@ -155,7 +164,8 @@ pub const RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// The newest applied state of a keyspace: shared, frozen, cheap to clone.
 pub type View = quorate_store::View<quorate_storage::engine::View>;
 
-/// A running member, and one of its keyspaces: the default one, unless [`Host::keyspace`] chose another. Cheap to clone.
+/// A running member, and one of its keyspaces: the default one, unless [`Host::keyspace`] chose another. Cheap to
+/// clone.
 #[derive(Clone)]
 pub struct Host {
     member: Arc<Member>,
@@ -394,7 +404,8 @@ impl Host {
         self.member.services.fatal.reason().unwrap_or_default()
     }
 
-    /// Fails requests that have waited too long, and drops the pins of cuts that nobody holds, in all keyspaces. Call it several times a second.
+    /// Fails requests that have waited too long, and drops the pins of cuts that nobody holds, in all keyspaces. Call
+    /// it several times a second.
     pub fn expire(&self) {
         for group in self.member.groups.all() {
             let failed = group.expire(Instant::now(), self.member.patience);

@@ -1,4 +1,5 @@
-//! Known bugs of this layer, which tests switch on. A row has the world of `lab/members` in which to search, and the properties that the bug breaks.
+//! Known bugs of this layer, which tests switch on. A row has the world of `lab/members` in which to search, and the
+//! properties that the bug breaks.
 
 quorate_base::mutants! {
     HOST_1100_LOG_NOT_SYNCED = 1100, "whole-strong", "linearizable, kept, liveness",

@@ -5,8 +5,8 @@
 //! members as its configuration, as if a leader had sent it. All members therefore agree on everything up to
 //! there, and the first election continues from the state's term.
 //!
-//! A backup of several keyspaces gives the new cluster those keyspaces, too. Each is a group with a state of its own, on the
-//! members that the module `keyspaces` chooses. All groups share the log.
+//! A backup of several keyspaces gives the new cluster those keyspaces, too. Each is a group with a state of its own,
+//! on the members that the module `keyspaces` chooses. All groups share the log.
 //!
 //! The cluster, its members and their directories get new ids, so that no old member takes the new members
 //! for its peers. The cluster's id depends on the restored state, so that members restored from different
@@ -147,7 +147,8 @@ pub struct RestoredKeyspace {
     pub name: String,
     /// The names of the members that keep it.
     pub members: Vec<String>,
-    /// Its newest revision and the number of its keys, if the restored member keeps it. An eventual keyspace and a ledger have the revision 0.
+    /// Its newest revision and the number of its keys, if the restored member keeps it. An eventual keyspace and a
+    /// ledger have the revision 0.
     pub content: Option<(i64, u64)>,
 }
 
@@ -160,8 +161,8 @@ pub enum Phase {
     Writing,
 }
 
-/// Creates the data directory of a new member from a backup, with all its keyspaces. Blocks. `progress` is called with the
-/// phase, the bytes done and the bytes in all, and ends the work by returning false.
+/// Creates the data directory of a new member from a backup, with all its keyspaces. Blocks. `progress` is called with
+/// the phase, the bytes done and the bytes in all, and ends the work by returning false.
 ///
 /// # Errors
 /// One sentence for the operator. No new directory exists then.
@@ -294,8 +295,8 @@ fn refuse_data(path: &Path) -> Result<(), String> {
     ))
 }
 
-/// Writes the state of the default keyspace, with the catalogue of the new cluster. Returns its view, and the names of the
-/// old cluster's keyspaces that are not in the catalogue.
+/// Writes the state of the default keyspace, with the catalogue of the new cluster. Returns its view, and the names of
+/// the old cluster's keyspaces that are not in the catalogue.
 fn fill_default(
     directory: &DataDir,
     plan: &mut Plan,
@@ -369,8 +370,9 @@ fn settle(mut applier: Applier<LsmEngine>) -> Result<View, String> {
     Ok(view)
 }
 
-/// Creates a log in which each group begins where its state ends, and reads it back as the next start will. `groups` has the
-/// index and the term of the last applied entry of each state, and the members of the group. `journals` begin the eventual keyspaces.
+/// Creates a log in which each group begins where its state ends, and reads it back as the next start will. `groups`
+/// has the index and the term of the last applied entry of each state, and the members of the group. `journals` begin
+/// the eventual keyspaces.
 fn begin_log(
     directory: &DataDir,
     incarnation: u64,

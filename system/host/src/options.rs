@@ -94,7 +94,8 @@ impl Default for HostExtensions {
 }
 
 impl HostExtensions {
-    /// The options of the log of the directory with this incarnation. With small files, the log keeps as much as with the usual ones.
+    /// The options of the log of the directory with this incarnation. With small files, the log keeps as much as with
+    /// the usual ones.
     pub(crate) fn log(&self, incarnation: u64, must_exist: bool) -> LogOptions {
         let sized = LogOptions::with_segments(incarnation, self.log_segment_bytes);
         let retain_bytes = sized.retain_bytes.max(LogOptions::new(incarnation).retain_bytes);

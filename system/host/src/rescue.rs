@@ -44,9 +44,9 @@ pub struct Rescued {
     pub keys: u64,
 }
 
-/// Writes a backup of a stopped member's default keyspace. Blocks. Copies the directory to `scratch`, which must not exist
-/// and is removed afterwards. `send` takes the backup's blobs in order, each with the number of bytes that still follow, and
-/// ends the work by returning an error.
+/// Writes a backup of a stopped member's default keyspace. Blocks. Copies the directory to `scratch`, which must not
+/// exist and is removed afterwards. `send` takes the backup's blobs in order, each with the number of bytes that still
+/// follow, and ends the work by returning an error.
 ///
 /// # Errors
 /// One sentence for the operator: there is no such directory, a process uses it, it is damaged, or there is no space.
@@ -75,7 +75,8 @@ pub struct Survivor {
     pub keyspaces: Vec<RescuedKeyspace>,
     /// The names of the strong keyspaces that only other members keep, or of which this member lacks a shard.
     pub elsewhere: Vec<String>,
-    /// The names of the keyspaces that are not strong, which are left out: one member may lack keys and acknowledged writes.
+    /// The names of the keyspaces that are not strong, which are left out: one member may lack keys and acknowledged
+    /// writes.
     pub eventual: Vec<String>,
     // The fields are dropped in their order: the copy is removed when its files are closed.
     _directory: DataDir,
@@ -110,7 +111,8 @@ impl RescuedKeyspace {
 }
 
 impl Survivor {
-    /// Copies the data directory of a stopped member to `scratch`, which must not exist, and applies its log there. Blocks.
+    /// Copies the data directory of a stopped member to `scratch`, which must not exist, and applies its log there.
+    /// Blocks.
     ///
     /// # Errors
     /// As [`rescue`].

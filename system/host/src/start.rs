@@ -33,8 +33,8 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{mpsc, oneshot};
 
-/// Starts a member. Returns when its threads run and it has replayed its catalogue; it may have no connection to its peers yet. Call it
-/// from a thread that may block.
+/// Starts a member. Returns when its threads run and it has replayed its catalogue; it may have no connection to its
+/// peers yet. Call it from a thread that may block.
 ///
 /// # Errors
 /// One sentence for the operator: the directory is in use, damaged, or belongs to another cluster, or this member took
@@ -44,7 +44,8 @@ pub fn start(mut options: HostOptions) -> Result<Host, String> {
     quorate_env::block_on(start_listening(options, HostExtensions::default(), listeners))
 }
 
-/// Like [`start`], with more options and without blocking. Peers connect to `listeners`, and not to the sockets in `options`.
+/// Like [`start`], with more options and without blocking. Peers connect to `listeners`, and not to the sockets in
+/// `options`.
 ///
 /// # Errors
 /// Those of [`start`].
@@ -160,7 +161,8 @@ async fn run(
     Ok(replayed(Host { member, group: catalogue }, commit).await)
 }
 
-/// Waits until group 0 has applied what its log knows to be committed. An older state may lack the users, and would let everybody in.
+/// Waits until group 0 has applied what its log knows to be committed. An older state may lack the users, and would let
+/// everybody in.
 async fn replayed(host: Host, commit: u64) -> Host {
     let commit = if mutant!(HOST_1104_SERVES_BEFORE_REPLAY) { 0 } else { commit };
     tokio::select! {

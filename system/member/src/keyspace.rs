@@ -1,7 +1,8 @@
 //! The handles of keyspaces: which keyspace a call concerns, and which replica serves it.
 //!
-//! A call names its keyspace in the metadata `quorate-keyspace`. Each keyspace has a [`Service`] of its own, which is made for its first call. Users, members and the
-//! catalogue itself belong to the cluster, so their calls ignore the metadata. A member that does not keep a keyspace passes its calls to one that does.
+//! A call names its keyspace in the metadata `quorate-keyspace`. Each keyspace has a [`Service`] of its own, which is
+//! made for its first call. Users, members and the catalogue itself belong to the cluster, so their calls ignore the
+//! metadata. A member that does not keep a keyspace passes its calls to one that does.
 //!
 //! While authentication is on, a caller without any permission in a keyspace gets the same answer as for an unknown one
 //! ([`visible`]). Rights on keys are checked by the services, as in the default keyspace.
@@ -112,8 +113,8 @@ impl Keyspaces {
         Keyspaces { default, open: Arc::default(), eventual: Mutex::default() }
     }
 
-    /// The replica that serves a call to a strong keyspace: this member's if it can, else one that the route chooses. A call is
-    /// forwarded once at most. One that is served here counts against the keyspace's limit of requests.
+    /// The replica that serves a call to a strong keyspace: this member's if it can, else one that the route chooses. A
+    /// call is forwarded once at most. One that is served here counts against the keyspace's limit of requests.
     ///
     /// # Errors
     /// The limit is reached, or no replica can be used.

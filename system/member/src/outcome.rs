@@ -1,7 +1,7 @@
 //! Adds to each failed call whether it was applied and whether a retry helps.
 //!
-//! A call may fail before it reaches the service: for its token, its keyspace or its deadline. So the detail is added where the response
-//! leaves, see [`Expects::explain`].
+//! A call may fail before it reaches the service: for its token, its keyspace or its deadline. So the detail is added
+//! where the response leaves, see [`Expects::explain`].
 
 use http::{Response, Uri};
 use quorate_wire::failure::{attach, of_code, of_status};

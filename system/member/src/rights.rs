@@ -17,8 +17,8 @@ pub enum Needs {
     User,
     /// A user with the role root.
     Root,
-    /// The role root, checked when the command is applied, so that the newest users and roles count and not those that this
-    /// member knows.
+    /// The role root, checked when the command is applied, so that the newest users and roles count and not those that
+    /// this member knows.
     RootInLog,
     /// Rights on the keys that the request touches.
     Keys,
@@ -115,8 +115,8 @@ pub fn needs(rpc: Rpc) -> Needs {
     }
 }
 
-/// True for calls that may last long, because they stream or wait. They are ended when their caller's login ends. A consumer that
-/// waits for events is not among them: it may be about to commit, so it checks its caller itself.
+/// True for calls that may last long, because they stream or wait. They are ended when their caller's login ends. A
+/// consumer that waits for events is not among them: it may be about to commit, so it checks its caller itself.
 pub fn is_long(rpc: Rpc) -> bool {
     matches!(
         rpc,

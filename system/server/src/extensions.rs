@@ -6,7 +6,8 @@ use quorate_store::MemberPlaceChange;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The options of a member besides its [`Config`](crate::Config). Begin with the default and change fields: later releases add more.
+/// The options of a member besides its [`Config`](crate::Config). Begin with the default and change fields: later
+/// releases add more.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Extensions {
@@ -18,7 +19,8 @@ pub struct Extensions {
     pub users_max_age: Duration,
     /// URLs for the Redis protocol.
     pub listen_redis_urls: Vec<String>,
-    /// The databases of Redis clients: numbers with the names of keyspaces. If there is none, database 0 is a keyspace that the members create.
+    /// The databases of Redis clients: numbers with the names of keyspaces. If there is none, database 0 is a keyspace
+    /// that the members create.
     pub redis_databases: Vec<(u32, String)>,
     /// The options of service discovery and DNS.
     pub discovery: DiscoveryOptions,

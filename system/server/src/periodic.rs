@@ -22,8 +22,8 @@ const SPACE_EVERY: Duration = Duration::from_secs(2);
 /// How often requests that have waited too long are failed.
 pub const EXPIRE_EVERY: Duration = Duration::from_millis(200);
 
-/// The periodic work of a serving member; never returns. All parts run concurrently: raising an alarm may wait for a quorum,
-/// and `expire` ends such a wait.
+/// The periodic work of a serving member; never returns. All parts run concurrently: raising an alarm may wait for a
+/// quorum, and `expire` ends such a wait.
 pub async fn run(
     service: &Arc<Service>,
     config: &Config,
@@ -93,7 +93,8 @@ pub async fn run(
     tokio::join!(announce, expire, publish, audit, state, rebalance, users, services);
 }
 
-/// Compacts all keyspaces automatically. Only the leader of a keyspace does this, and the compaction goes through its log.
+/// Compacts all keyspaces automatically. Only the leader of a keyspace does this, and the compaction goes through its
+/// log.
 async fn compact(service: &Service, retention: Option<Retention>) {
     let Some(retention) = retention else { return };
     let mut retainers = BTreeMap::new();

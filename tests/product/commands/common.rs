@@ -70,8 +70,8 @@ pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// A first port for `quorate up`: those of five members are free now. No two calls in a process return the same before all
-/// have had their turn, and `free_ports` returns none of them (it begins at 14,000).
+/// A first port for `quorate up`: those of five members are free now. No two calls in a process return the same before
+/// all have had their turn, and `free_ports` returns none of them (it begins at 14,000).
 pub fn base_port() -> u16 {
     const BASES: u16 = 66;
     static NEXT: LazyLock<AtomicU16> =

@@ -235,7 +235,10 @@ async fn every_metric_of_the_dashboard_and_the_alerts_is_there() {
         names.remove("etcd_network_peer_sent_failures_total");
     }
 
-    let cluster = Cluster::three(&[]).await;
+    let cluster = match Kind::current() {
+        Kind::Etcd => Cluster::three(&[]).await,
+        Kind::Quorate => crate::services::ledger::start(4, &[]).await.0,
+    };
     let leader = cluster.leader().await;
     let client = cluster.client_of(leader).await;
     client.put(put("k", "v")).await.unwrap();

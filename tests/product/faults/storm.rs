@@ -12,7 +12,8 @@ use tempfile::TempDir;
 
 use crate::support::Kind;
 
-/// How long faults go on, in seconds, unless the environment says otherwise: every fault comes once in about half of it.
+/// How long faults go on, in seconds, unless the environment says otherwise: every fault comes once in about half of
+/// it.
 const DEFAULT_SECONDS: u64 = 60;
 
 /// A seed that nobody chose.
@@ -27,9 +28,9 @@ fn setting(name: &str) -> Option<u64> {
     Some(value.parse().unwrap_or_else(|_| panic!("{name} is {value:?}, expected a number")))
 }
 
-/// Runs `quorate chaos` with these arguments besides, under the seed and for the time that the environment says. Its verdict
-/// must be yes in the word of each of these judges, and its history must pass when it is judged again if there is a model for it. Leaves its
-/// files, and what it told.
+/// Runs `quorate chaos` with these arguments besides, under the seed and for the time that the environment says. Its
+/// verdict must be yes in the word of each of these judges, and its history must pass when it is judged again if there
+/// is a model for it. Leaves its files, and what it told.
 pub fn rage(name: &str, seconds: u64, arguments: &[&str], judges: &[&str]) -> (TempDir, Value) {
     let seed = setting("QUORATE_FAULTS_SEED").unwrap_or_else(clock);
     let seconds = setting("QUORATE_FAULTS_SECONDS").unwrap_or(seconds);
@@ -57,7 +58,9 @@ pub fn rage(name: &str, seconds: u64, arguments: &[&str], judges: &[&str]) -> (T
     }
     let told: Value = serde_json::from_str(&told).expect("one JSON object");
     // A transaction over shards needs several rounds of consensus, and a leader in each of its shards.
-    let per_second = if judges.contains(&"bank") { 3 } else { 20 };
+    // A ledger with a liar pauses during each fault of another member.
+    let per_second =
+        if judges.contains(&"bank") || judges.contains(&"one-history") { 3 } else { 20 };
     assert!(
         told["answered"].as_u64() > Some(500.min(per_second * seconds)),
         "hardly anything was done: {told}"

@@ -35,7 +35,7 @@ pub async fn call(client: &Client, rpc: Rpc) -> Result<(), Status> {
 }
 
 /// Members with the ledger `audit` on four of them, and its policy in the file `policy`.
-async fn start(size: usize, flags: &[&str]) -> (Cluster, Shell) {
+pub async fn start(size: usize, flags: &[&str]) -> (Cluster, Shell) {
     let cluster = Cluster::start_with(&Kind::current().program(), size, flags).await;
     let shell = Shell::of(&cluster);
     until("all members take keyspaces", || {

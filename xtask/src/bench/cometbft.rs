@@ -11,8 +11,8 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The settings that differ from the defaults. They switch off the waits, the limits, and all work but the consensus and
-/// the storing of blocks. `peer_gossip_sleep_duration` is a pause between two polls, so 0 would take a whole core.
+/// The settings that differ from the defaults. They switch off the waits, the limits, and all work but the consensus
+/// and the storing of blocks. `peer_gossip_sleep_duration` is a pause between two polls, so 0 would take a whole core.
 const SETTINGS: &str = r#"proxy_app = "noop"
 log_level = "error"
 indexer = "null"

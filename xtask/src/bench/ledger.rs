@@ -1,4 +1,5 @@
-//! `xtask bench ledger`: compares a ledger of four replicas with four validators of CometBFT, and measures a large ledger.
+//! `xtask bench ledger`: compares a ledger of four replicas with four validators of CometBFT, and measures a large
+//! ledger.
 //!
 //! Quorate's client waits for a signed checkpoint, and verifies it. That of CometBFT waits for the block when
 //! the latency is measured. For the throughput it only fills the mempools, and a round ends when they are empty.
@@ -152,7 +153,7 @@ async fn load_cometbft(validators: &[Server], batch: usize) -> Result<u64> {
     count
 }
 
-async fn compare(members: &Members<'_>, validators: &[Server], rounds: u32) -> Result<()> {
+async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Result<()> {
     let (ledgers, mut results) = (members.create("small")?, [Vec::new(), Vec::new()]);
     for round in 0..rounds as usize {
         let mut ours = vec![latency(async || append(&ledgers[round % 4], 1, 256).await).await?];
@@ -164,8 +165,11 @@ async fn compare(members: &Members<'_>, validators: &[Server], rounds: u32) -> R
         results[0].push(ours);
         // The members compact what they have written.
         sleep(ROUND).await;
-        let Some(validator) = validators.get(round % 4) else { continue };
-        let mut rpc = Rpc::connect(validator.port).await?;
+        // Validators poll while they are idle, so they run only for their rounds.
+        let Some(peer) = peer else { continue };
+        let validators = &cometbft::start(peer, &members.directory.join(format!("peer{round}")))?;
+        sleep(ROUND).await;
+        let mut rpc = Rpc::connect(validators[round % 4].port).await?;
         let mut theirs = vec![latency(async || rpc.send("commit", 1).await).await?];
         for batch in [1, 100] {
             theirs.extend(rates(validators, load_cometbft(validators, batch)).await?);
@@ -262,12 +266,9 @@ pub fn run(
     let binary = quorate_bin.canonicalize().map_err(file_failure("find", quorate_bin))?;
     let mut members = Members { binary, directory, ports: free_ports(8)?, servers: Vec::new() };
     members.servers = (0..4).map(|node| members.serve(node)).collect::<Result<_>>()?;
-    let validators = cometbft_bin.as_ref().map(|it| cometbft::start(it, &directory.join("comet")));
-    let validators = validators.transpose()?.unwrap_or_default();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(io_failure("start a runtime"))?.block_on(async {
-        compare(&members, &validators, *rounds).await?;
-        drop(validators);
+        compare(&members, cometbft_bin.as_deref(), *rounds).await?;
         kill_primaries(&mut members, *rounds).await?;
         if *millions > 0 { measure_large(members, *millions).await } else { Ok(()) }
     })

@@ -1,8 +1,9 @@
 //! `xtask bench streams`: compares appends of events with UmaDB on one node, and with NATS JetStream on three nodes.
 //!
-//! Every system syncs an event before it answers. Each client has its own connection and waits for each answer, and the clients are spread
-//! over all nodes. An event has an id and 128 bytes of data. On one node it also has a new tag, and the condition that no event has this tag.
-//! The systems are measured alternately, and the last position of each must equal the number of its answers.
+//! Every system syncs an event before it answers. Each client has its own connection and waits for each answer, and the
+//! clients are spread over all nodes. An event has an id and 128 bytes of data. On one node it also has a new tag, and
+//! the condition that no event has this tag. The systems are measured alternately, and the last position of each must
+//! equal the number of its answers.
 
 use super::cluster::{free_ports, lazy_channel};
 use super::failure::{Failure, Result, file_failure, io_failure, rpc_failure};

@@ -14,7 +14,8 @@ pub enum GroupKind {
     Eventual = 2,
     /// See [`KeyspaceKind::Causal`].
     Causal = 3,
-    /// Entries that replicas agree on although some of them may lie. Its record is a [`LedgerRecord`](super::LedgerRecord).
+    /// Entries that replicas agree on although some of them may lie. Its record is a
+    /// [`LedgerRecord`](super::LedgerRecord).
     Ledger = 4,
 }
 
@@ -36,7 +37,8 @@ impl GroupKind {
         }
     }
 
-    /// True if the keyspace has replicas with journals, whose owners a [layout](super::Keyspace::layout) names. Otherwise it is one consensus group.
+    /// True if the keyspace has replicas with journals, whose owners a [layout](super::Keyspace::layout) names.
+    /// Otherwise it is one consensus group.
     pub fn is_leaderless(self) -> bool {
         match self {
             GroupKind::Strong | GroupKind::Ledger => false,
@@ -73,7 +75,8 @@ pub enum KeyspaceKind {
     Strong = 1,
     /// Replicas without a leader. Each takes writes, and all of them converge.
     Eventual = 2,
-    /// Replicas without a leader that each have all keys. Each takes writes, and applies the writes of the others in causal order.
+    /// Replicas without a leader that each have all keys. Each takes writes, and applies the writes of the others in
+    /// causal order.
     Causal = 3,
 }
 

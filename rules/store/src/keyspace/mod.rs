@@ -1,12 +1,17 @@
-//! The catalogue: the keyspaces of the cluster, the members that keep each of them, and the zones and weights of members.
+//! The catalogue: the keyspaces of the cluster, the members that keep each of them, and the zones and weights of
+//! members.
 //!
-//! The catalogue is a part of the state of group 0. Every member follows it: it opens the groups that name it, and removes those that do not any more. A
-//! keyspace's id is also the id of its group, and is never used again, not even for a keyspace with the same name.
+//! The catalogue is a part of the state of group 0. Every member follows it: it opens the groups that name it, and
+//! removes those that do not any more. A keyspace's id is also the id of its group, and is never used again, not even
+//! for a keyspace with the same name.
 //!
-//! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same catalogue.
+//! The member that takes a request chooses the replicas, by the ring. All members check the choice against the same
+//! catalogue.
 //!
-//! This file has the types. `kind.rs` has the kinds, `settings.rs` what an operator decides, `table.rs` the catalogue and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of eventual keyspaces, `record.rs` has
-//! the format of a keyspace on disk, `shards.rs` the records of sharded keyspaces, `ledgers.rs` those of ledgers, and `member_place.rs` what placement knows of a member.
+//! This file has the types. `kind.rs` has the kinds, `settings.rs` what an operator decides, `table.rs` the catalogue
+//! and its changes, `moves.rs` follows the members that a keyspace leaves, `partitions.rs` moves the partitions of
+//! eventual keyspaces, `record.rs` has the format of a keyspace on disk, `shards.rs` the records of sharded keyspaces,
+//! `ledgers.rs` those of ledgers, and `member_place.rs` what placement knows of a member.
 
 mod kind;
 mod ledgers;
@@ -54,8 +59,8 @@ pub struct Keyspace {
     pub members: Vec<u64>,
     /// The members among them that do not vote, ascending.
     pub read_replicas: Vec<u64>,
-    /// The members that found its group. Empty once the group has reached its members for the first time: no member may found it any more. An eventual
-    /// keyspace has no founders.
+    /// The members that found its group. Empty once the group has reached its members for the first time: no member may
+    /// found it any more. An eventual keyspace has no founders.
     pub founders: Vec<u64>,
     /// Its group has not reached these members yet. Former members keep their data until it has.
     pub moves: bool,
@@ -67,7 +72,8 @@ pub struct Keyspace {
     pub assigned: Option<Layout>,
     /// The members that have finished the phase of that layout.
     pub finished: BTreeSet<u64>,
-    /// How often the number of shards was changed. It keeps a member with an old catalogue from moving keys for an old number.
+    /// How often the number of shards was changed. It keeps a member with an old catalogue from moving keys for an old
+    /// number.
     pub generation: u64,
 }
 

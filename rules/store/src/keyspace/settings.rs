@@ -47,17 +47,18 @@ pub struct KeyspaceSettings {
     pub max_watchers: u64,
     /// The most requests of clients that each member takes in a second.
     pub max_requests: u64,
-    /// The number of replicas that must have a write on disk before it is acknowledged; 0 for a majority, or for one replica in a causal
-    /// keyspace. A strong keyspace does not have this setting: see
-    /// [`Keyspace::write_quorum`].
+    /// The number of replicas that must have a write on disk before it is acknowledged; 0 for a majority, or for one
+    /// replica in a causal keyspace. A strong keyspace does not have this setting: see [`Keyspace::write_quorum`].
     pub write: u32,
-    /// The number of replicas that a read compares; 0 for a majority. Only an eventual keyspace has this setting: see [`Keyspace::read_quorum`].
+    /// The number of replicas that a read compares; 0 for a majority. Only an eventual keyspace has this setting: see
+    /// [`Keyspace::read_quorum`].
     pub read: u32,
     /// Only an eventual keyspace has this setting. It cannot be changed after the creation.
     pub conflicts: Conflicts,
     /// The number of further members that keep a strong keyspace without a vote.
     pub read_replicas: u32,
-    /// The number of shards of a strong keyspace; 0 for a keyspace that is one group and cannot get shards. The limits hold for each shard.
+    /// The number of shards of a strong keyspace; 0 for a keyspace that is one group and cannot get shards. The limits
+    /// hold for each shard.
     pub shards: u32,
 }
 
@@ -170,8 +171,8 @@ impl Keyspace {
         self.quorum(self.settings.write)
     }
 
-    /// The number of replicas of an eventual keyspace that a read compares. If it and the write quorum together exceed the number of replicas, a read sees the
-    /// newest acknowledged write.
+    /// The number of replicas of an eventual keyspace that a read compares. If it and the write quorum together exceed
+    /// the number of replicas, a read sees the newest acknowledged write.
     pub fn read_quorum(&self) -> usize {
         self.quorum(self.settings.read)
     }
@@ -185,7 +186,8 @@ impl Keyspace {
 
     /// The number of replicas that the setting `write` or `read` asks for at the moment; `None` for a majority.
     ///
-    /// Quorums that overlap among fewer replicas need not overlap among more. So they are at least majorities until a keyspace has lost its surplus replicas.
+    /// Quorums that overlap among fewer replicas need not overlap among more. So they are at least majorities until a
+    /// keyspace has lost its surplus replicas.
     pub fn fixed_quorum(&self, setting: u32) -> Option<usize> {
         let KeyspaceSettings { replicas, write, read, .. } = self.settings;
         let size = |setting| if setting == 0 { replicas / 2 + 1 } else { setting };

@@ -60,7 +60,8 @@ impl Keyspaces {
         self.get(*self.names.get(name)?)
     }
 
-    /// True for the id of a keyspace that was deleted. An id that was never used may belong to a keyspace that this state does not know yet.
+    /// True for the id of a keyspace that was deleted. An id that was never used may belong to a keyspace that this
+    /// state does not know yet.
     pub fn is_deleted(&self, id: u64) -> bool {
         id != 0 && id <= self.last_id && !self.has(id)
     }
@@ -100,7 +101,8 @@ impl Keyspaces {
     /// Checks whether builds of a level can read this catalogue.
     ///
     /// # Errors
-    /// [`StoreError::KeyspacesUsed`], [`StoreError::ReadReplicasUsed`], [`EventualError::Used`], [`StoreError::KeyspacesMoved`] and [`StoreError::PlacesUsed`].
+    /// [`StoreError::KeyspacesUsed`], [`StoreError::ReadReplicasUsed`], [`EventualError::Used`],
+    /// [`StoreError::KeyspacesMoved`] and [`StoreError::PlacesUsed`].
     pub fn check_level(&self, level: u32) -> Result<(), StoreError> {
         if level < KEYSPACE_LEVEL && self.were_used() {
             return Err(StoreError::KeyspacesUsed);
@@ -345,8 +347,8 @@ const ADOPTED: [u8; 2] = [KEYSPACE, 0];
 const PLACE: u8 = 1;
 
 impl<E: Engine> Applier<E> {
-    /// Makes a state of an old cluster the one from which a new cluster starts: without the old members, and with these of the old keyspaces. The
-    /// keyspaces keep their ids, and roles their permissions in them.
+    /// Makes a state of an old cluster the one from which a new cluster starts: without the old members, and with these
+    /// of the old keyspaces. The keyspaces keep their ids, and roles their permissions in them.
     ///
     /// # Errors
     /// An id or a name is invalid or taken, or the engine fails.

@@ -14,7 +14,8 @@ pub struct Settings {
     /// How many further members have a copy of a strong keyspace without a vote, for local and sequential reads
     #[arg(long, value_name = "REPLICAS")]
     read_replicas: Option<u32>,
-    /// Over how many Raft groups a strong keyspace spreads its keys, 1 to 64. The limits then hold for each shard [default: one group, for ever]
+    /// Over how many Raft groups a strong keyspace spreads its keys, 1 to 64. The limits then hold for each shard
+    /// [default: one group, for ever]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(quorate_store::shard::MAX_SHARDS)))]
     shards: Option<u32>,
     /// Most bytes of keys and values, old versions included (512M, 4G)
@@ -32,7 +33,8 @@ pub struct Settings {
     /// Most requests that each member takes in a second
     #[arg(long)]
     max_requests: Option<u64>,
-    /// How many replicas must have a write on disk before it is acknowledged [default: a majority in an eventual keyspace, 1 in a causal one]
+    /// How many replicas must have a write on disk before it is acknowledged
+    /// [default: a majority in an eventual keyspace, 1 in a causal one]
     #[arg(long, value_name = "REPLICAS")]
     write: Option<u32>,
     /// How many replicas of an eventual keyspace a read compares [default: a majority]

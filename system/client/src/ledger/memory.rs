@@ -91,8 +91,10 @@ pub(super) struct Memory {
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub(super) trusted: Option<Trusted>,
-    /// Checkpoints that the newest one contains, with their texts.
-    pub(super) recent: VecDeque<(String, Arc<Signed>)>,
+    /// Checkpoints that the newest one contains.
+    pub(super) recent: VecDeque<Arc<Signed>>,
+    /// Checkpoints whose signatures are right, each with the newest epoch that was known then.
+    pub(super) checked: VecDeque<(u64, Arc<Signed>)>,
 }
 
 impl Memory {
@@ -123,27 +125,37 @@ impl Memory {
                 return Err(Unproven::invalid(format!("the response lacks the policy of {name}")));
             }
         };
-        if let Some((_, signed)) = self.known().recent.iter().find(|it| it.0 == text) {
-            let is_newer = base
-                .and_then(|it| it.newest.as_ref())
-                .is_none_or(|it| it.checkpoint.size <= signed.checkpoint.size);
-            if is_newer && signed.checkpoint.origin == policy.origin() {
-                return Ok(Verified { policy, signed: signed.clone(), text: None });
-            }
-        }
-        let note: Note = text.parse()?;
-        let seen = base.and_then(|base| base.newest.clone());
-        let checked = match &seen {
-            Some(seen) => policy.check_growth(&seen.checkpoint, &note, &hashes(&consistency)?),
-            None => policy.check(&note),
+        let seen = base.and_then(|base| base.newest.as_ref());
+        let wrong = |why, note: &Note| Unproven::between(why, seen.map(|it| it.note.clone()), note);
+        let (epoch, origin) = (policy.epoch().number, policy.origin());
+        let is_it = |(then, it): &&(u64, Arc<Signed>)| {
+            text.starts_with(it.note.text()) && *then == epoch && it.checkpoint.origin == origin
         };
-        let checkpoint =
-            checked.map_err(|why| Unproven::between(why, seen.map(|it| it.note.clone()), &note))?;
-        Ok(Verified { policy, signed: Arc::new(Signed { note, checkpoint }), text: Some(text) })
+        let cached = self.known().checked.iter().find(is_it).map(|it| it.1.clone());
+        let signed = match cached {
+            Some(signed) => signed,
+            None => {
+                let note: Note = text.parse()?;
+                let checkpoint = policy.check(&note).map_err(|why| wrong(why, &note))?;
+                let (signed, checked) =
+                    (Arc::new(Signed { note, checkpoint }), &mut self.known().checked);
+                checked.truncate(RECENT);
+                checked.push_front((epoch, signed.clone()));
+                signed
+            }
+        };
+        let offered = &signed.checkpoint;
+        if let Some(seen) =
+            seen.filter(|it| offered.size < it.checkpoint.size || !self.has(offered))
+        {
+            let checked = offered.check_contains(&seen.checkpoint, &hashes(&consistency)?);
+            checked.map_err(|why| wrong(why, &signed.note))?;
+        }
+        Ok(Verified { policy, signed })
     }
 
     /// Adds a checkpoint that is known to be on one history with the newest one.
-    pub(super) fn add(&self, Verified { policy, signed, text }: Verified) -> Result<(), Error> {
+    pub(super) fn add(&self, Verified { policy, signed }: Verified) -> Result<(), Error> {
         let known = &mut *self.known();
         let trusted = known.trusted.get_or_insert(Trusted { policy: policy.clone(), newest: None });
         if !Arc::ptr_eq(&trusted.policy, &policy) {
@@ -152,14 +164,16 @@ impl Memory {
         if trusted.newest.as_ref().is_none_or(|it| it.checkpoint.size < signed.checkpoint.size) {
             trusted.newest = Some(signed.clone());
         }
-        known.recent.truncate(RECENT);
-        text.into_iter().for_each(|text| known.recent.push_front((text, signed.clone())));
+        if known.recent.iter().all(|it| it.checkpoint != signed.checkpoint) {
+            known.recent.truncate(RECENT);
+            known.recent.push_front(signed);
+        }
         Ok(())
     }
 
     /// Whether the newest checkpoint is known to contain this one.
     pub(super) fn has(&self, checkpoint: &Checkpoint) -> bool {
-        self.known().recent.iter().any(|it| it.1.checkpoint == *checkpoint)
+        self.known().recent.iter().any(|it| it.checkpoint == *checkpoint)
     }
 }
 
@@ -167,8 +181,6 @@ impl Memory {
 pub(super) struct Verified {
     pub(super) policy: Arc<Policy>,
     pub(super) signed: Arc<Signed>,
-    /// The text of the note, unless the memory has it.
-    text: Option<String>,
 }
 
 pub(super) fn hashes(all: &[Bytes]) -> Result<Vec<Hash>, Unproven> {

@@ -10,11 +10,11 @@
 //! # Ok(()) }
 //! ```
 //!
-//! Every response is verified: its checkpoint has the signatures of a quorum, has the entries, and is on one history with
-//! all checkpoints that this client has seen. An endpoint that fails this, or stays silent, is passed over.
+//! Every response is verified: its checkpoint has the signatures of a quorum, has the entries, and is on one history
+//! with all checkpoints that this client has seen. An endpoint that fails this, or stays silent, is passed over.
 //!
-//! Without [`Ledger::trust`], the client takes the policy in the first response. It need not if the ledger is named by its
-//! origin, which has the hash of the founding keys. Refusals are not signed, so a replica that lies can invent one.
+//! Without [`Ledger::trust`], the client takes the policy in the first response. It need not if the ledger is named by
+//! its origin, which has the hash of the founding keys. Refusals are not signed, so a replica that lies can invent one.
 
 mod ask;
 mod memory;
@@ -25,7 +25,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quorate_ledger::Operation;
-use quorate_ledger::tree::{self, Hash};
+use quorate_ledger::tree::Hash;
 pub use quorate_ledger::{Checkpoint, Growth, Note, Policy, Proof};
 use quorate_wire::etcd::calls::Rpc;
 use quorate_wire::native::v1 as pb;
@@ -216,8 +216,8 @@ impl Ledger {
         self.page(index, count.max(1), Duration::ZERO).await
     }
 
-    /// Waits until there are entries from this index on, and returns some of them. To follow a ledger, call it again with
-    /// the index after them.
+    /// Waits until there are entries from this index on, and returns some of them. To follow a ledger, call it again
+    /// with the index after them.
     pub async fn follow(&self, index: u64) -> Result<Entries, Error> {
         loop {
             let page = self.page(index, u32::MAX, WAIT).await?;
@@ -249,8 +249,8 @@ impl Ledger {
         self.remember(base.clone(), answer).await
     }
 
-    /// A checkpoint with every append that was acknowledged before this call, unless the replica that answers lies. That
-    /// needs a quorum of the replicas.
+    /// A checkpoint with every append that was acknowledged before this call, unless the replica that answers lies.
+    /// That needs a quorum of the replicas.
     pub async fn checkpoint(&self) -> Result<Arc<Signed>, Error> {
         self.state(true).await
     }
@@ -279,16 +279,9 @@ impl Ledger {
         let failed = |why| Error::Unproven(Box::new(unproven(why)));
         let (was, is) = (old.text().parse::<Checkpoint>().map_err(failed)?, &new.checkpoint);
         let (seen, offered) = (was.size, is.size);
-        let verify = |hashes: Vec<Hash>| match tree::is_consistent(
-            (seen, was.root),
-            (offered, is.root),
-            &hashes,
-        ) {
-            true => Ok(Growth { old: seen, hashes, checkpoint: new.note.clone() }),
-            false if offered < seen => {
-                Err(unproven(quorate_ledger::Error::Shorter { seen, offered }))
-            }
-            false => Err(unproven(quorate_ledger::Error::Forked { seen, offered })),
+        let verify = |hashes: Vec<Hash>| {
+            is.check_contains(&was, &hashes).map_err(unproven)?;
+            Ok(Growth { old: seen, hashes, checkpoint: new.note.clone() })
         };
         match seen == 0 || offered <= seen {
             true => verify(Vec::new()).map_err(|it| Error::Unproven(Box::new(it))),
@@ -330,7 +323,8 @@ impl Ledger {
         Ok((Entries { index, entries, signed: verified.signed.clone(), hashes }, verified))
     }
 
-    /// Adds the checkpoint of a response to the memory. If a concurrent call has added another one, they are compared first.
+    /// Adds the checkpoint of a response to the memory. If a concurrent call has added another one, they are compared
+    /// first.
     async fn remember(
         &self,
         base: Option<Trusted>,

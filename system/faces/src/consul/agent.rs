@@ -43,7 +43,8 @@ fn options(service: &Service) -> ConsulOptions {
     options
 }
 
-/// Makes this member a node with the service `consul`: once for each run of the process, and again after a client has deleted them.
+/// Makes this member a node with the service `consul`: once for each run of the process, and again after a client has
+/// deleted them.
 pub async fn register_node(service: &Arc<Service>) -> Result<(), Failed> {
     let register = async || {
         join_catalogue(service).await?;

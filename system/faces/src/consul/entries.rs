@@ -27,7 +27,8 @@ const MAX_TOMBSTONES: u64 = 10_000;
 /// How often the leader counts the tombstones.
 const COUNT_EVERY: Duration = Duration::from_secs(5);
 
-/// Makes the writers of one key at this member take turns. Otherwise all but one of their transactions would conflict and repeat.
+/// Makes the writers of one key at this member take turns. Otherwise all but one of their transactions would conflict
+/// and repeat.
 pub struct Writers {
     hasher: RandomHasher,
     locks: Vec<Mutex<()>>,

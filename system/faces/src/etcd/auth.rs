@@ -1,11 +1,11 @@
 //! `etcdserverpb.Auth`: users, roles and tokens (contract item 65).
 //!
 //! Changes are replicated through the log and checked when they are applied. Passwords are never in the log: a password
-//! is hashed first, on a thread that serves no clients. A login entry carries the auth revision at which the password was
-//! checked.
+//! is hashed first, on a thread that serves no clients. A login entry carries the auth revision at which the password
+//! was checked.
 //!
-//! A permission concerns the keyspace that the metadata name, as a call about keys does. All other calls concern the whole
-//! cluster.
+//! A permission concerns the keyspace that the metadata name, as a call about keys does. All other calls concern the
+//! whole cluster.
 
 use bytes::Bytes;
 use quorate_member::audit;
@@ -103,7 +103,8 @@ impl AuthService {
         if right { Ok((login, auth.revision())) } else { Err(errors::authentication_failed()) }
     }
 
-    /// Issues a token for a user who was identified at this revision of the users and roles. `None` if they have changed since.
+    /// Issues a token for a user who was identified at this revision of the users and roles. `None` if they have
+    /// changed since.
     pub(crate) async fn issue_token(
         &self,
         login: &Login,

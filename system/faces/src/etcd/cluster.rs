@@ -1,8 +1,8 @@
 //! `etcdserverpb.Cluster`: lists and changes the members.
 //!
-//! A change goes through the log like any write and is checked when it is applied, with the same result on every member.
-//! Before that, this member checks what only it can see: whether enough members have started, and whether it is connected
-//! to enough of them for the cluster to survive the change (`--strict-reconfig-check`; the rules are in
+//! A change goes through the log like any write and is checked when it is applied, with the same result on every
+//! member. Before that, this member checks what only it can see: whether enough members have started, and whether it is
+//! connected to enough of them for the cluster to survive the change (`--strict-reconfig-check`; the rules are in
 //! [`quorate_node::strict`]).
 
 use quorate_base::NodeId;
@@ -139,8 +139,8 @@ impl ClusterService {
         )))
     }
 
-    /// Refuses the removal of a member that may have the only reachable copy of an acknowledged write. An operator gives such writes up by setting the weight
-    /// of a member that is down to 0.
+    /// Refuses the removal of a member that may have the only reachable copy of an acknowledged write. An operator
+    /// gives such writes up by setting the weight of a member that is down to 0.
     fn check_partitions(&self, id: NodeId) -> Result<(), Status> {
         let (view, mut up) = (self.0.view(), quorate_member::placement::connected(&self.0));
         // The connections to a machine that has lost its power or its network stay open for a long time.

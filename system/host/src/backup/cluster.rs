@@ -87,7 +87,8 @@ impl<W: Write> ClusterWriter<W> {
         self.end_keyspace_without(info, Vec::new());
     }
 
-    /// Like [`ClusterWriter::end_keyspace`], for a backup that may lack writes of these replicas. The file keeps them as the `replicas` of the keyspace.
+    /// Like [`ClusterWriter::end_keyspace`], for a backup that may lack writes of these replicas. The file keeps them
+    /// as the `replicas` of the keyspace.
     pub fn end_keyspace_without(
         &mut self,
         info: &KeyspaceInfo,
@@ -133,7 +134,8 @@ impl<W: Write> ClusterWriter<W> {
 /// A keyspace in a backup.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SavedKeyspace {
-    /// Its name, id, kind and settings. The default keyspace has the id 0. Its `replicas` are those that did not answer for the backup.
+    /// Its name, id, kind and settings. The default keyspace has the id 0. Its `replicas` are those that did not answer
+    /// for the backup.
     pub info: KeyspaceInfo,
     /// Its part of this file, and for an increment then its parts of the earlier files.
     pub(super) layers: Vec<Layer>,
@@ -157,7 +159,8 @@ impl ClusterFile {
         self.0.size()
     }
 
-    /// Verifies the checksum at the end of the file and returns it. For an increment, the earlier files are verified too.
+    /// Verifies the checksum at the end of the file and returns it. For an increment, the earlier files are verified
+    /// too.
     ///
     /// # Errors
     /// When the file was cut short or changed.

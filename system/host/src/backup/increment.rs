@@ -1,7 +1,8 @@
 //! Incremental backups: the difference between two backups of a keyspace.
 //!
-//! A backup of any kind of keyspace is a list of records in the order of their keys. An increment has the records that are new or changed, and the keys of
-//! those that are gone. It has the format of an [eventual keyspace's backup](super::eventual), with these entries:
+//! A backup of any kind of keyspace is a list of records in the order of their keys. An increment has the records that
+//! are new or changed, and the keys of those that are gone. It has the format of an
+//! [eventual keyspace's backup](super::eventual), with these entries:
 //!
 //! ```text
 //! 1 if the record exists and 0 if it is gone, the length of its key u32, the key, the value
@@ -199,7 +200,8 @@ pub(super) fn sum_of(layers: &[Layer]) -> Result<[u8; CHECKSUM], BackupError> {
     Ok(sha2::Digest::finalize(sum).into())
 }
 
-/// Turns the whole backup of a keyspace, as a member streams it, into an increment. [`Base::increment`](super::Base::increment) creates it.
+/// Turns the whole backup of a keyspace, as a member streams it, into an increment.
+/// [`Base::increment`](super::Base::increment) creates it.
 pub struct IncrementWriter {
     base: Records,
     /// The first record of the base that was not compared yet.

@@ -91,7 +91,8 @@ fn erased(data_dir: &Path) -> Result<String, String> {
     }
 }
 
-/// Whether this member has erased a ledger in this epoch or a later one. It may then have signed something in this epoch.
+/// Whether this member has erased a ledger in this epoch or a later one. It may then have signed something in this
+/// epoch.
 pub(crate) fn was_erased(data_dir: &Path, group: GroupId, epoch: u64) -> Result<bool, String> {
     let (text, name) = (erased(data_dir)?, format!("{} ", group.0));
     let mut epochs = text.lines().filter_map(|line| line.strip_prefix(&name));

@@ -23,8 +23,8 @@ use tokio::sync::{Notify, oneshot, watch};
 /// The groups of ledgers have this bit, and those of other keyspaces do not.
 const LEDGER_GROUP: u64 = 1 << 62;
 
-/// The most messages of one member that wait for the thread, and their most bytes. Further ones are dropped, so a member
-/// that lies cannot take the time and the memory of the others.
+/// The most messages of one member that wait for the thread, and their most bytes. Further ones are dropped, so a
+/// member that lies cannot take the time and the memory of the others.
 const WAITING: (usize, usize) = (1_024, 64 << 20);
 
 /// The group of a ledger, in the log and in the data directory.

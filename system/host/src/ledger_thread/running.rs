@@ -39,7 +39,8 @@ pub struct Running {
     journaled: u64,
     /// The bytes in the journal since the last request for a sync: now, and when it was last looked at.
     grown: (usize, usize),
-    /// For each summary that has not replaced the journal yet, the mark that the engine must sync and the entry before it.
+    /// For each summary that has not replaced the journal yet, the mark that the engine must sync and the entry before
+    /// it.
     summaries: VecDeque<(u64, u64)>,
     liar: Option<Liar>,
     _generations: Generations,
@@ -191,7 +192,8 @@ impl Running {
         self.published.size.send_if_modified(|known| std::mem::replace(known, size) != size);
     }
 
-    /// Frees the journal before a summary that the engine has caught up with, and returns what the replica should do now.
+    /// Frees the journal before a summary that the engine has caught up with, and returns what the replica should do
+    /// now.
     pub fn tend(&mut self, member: &Member, now: Instant) -> Vec<Input<Node>> {
         self.publish(now);
         let (node, mut requests) = (self.turn.protocol(), Vec::new());

@@ -1,8 +1,8 @@
 //! Decides which keyspaces of a backup a new cluster gets, and which members keep them.
 //!
-//! Each member of the new cluster is restored by itself, so the decision depends only on the file, the options and the list
-//! of members. The keyspaces keep their ids. The new catalogue has no founders: a member that lacks the data of a keyspace
-//! gets it from the others, and never begins an empty group.
+//! Each member of the new cluster is restored by itself, so the decision depends only on the file, the options and the
+//! list of members. The keyspaces keep their ids. The new catalogue has no founders: a member that lacks the data of a
+//! keyspace gets it from the others, and never begins an empty group.
 
 use super::Source;
 use crate::backup::{BackupFile, ClusterFile, SavedKeyspace, described, whole_name};

@@ -1,7 +1,7 @@
 //! Restores a ledger: a state with all entries of the backup, and a record that waits for new founders.
 //!
-//! The backup has no keys, and a ledger must never sign two histories under one origin. So the running members found the
-//! ledger again. Every member imports the entries, because the record needs the hash of their last block.
+//! The backup has no keys, and a ledger must never sign two histories under one origin. So the running members found
+//! the ledger again. Every member imports the entries, because the record needs the hash of their last block.
 
 use super::{create_engine, eventual, say};
 use crate::backup::{BackupFile, Progress};

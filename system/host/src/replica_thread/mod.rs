@@ -82,7 +82,8 @@ struct Worker {
     rows: Option<Arc<RowCache>>,
     /// The members that gossip suspects.
     suspects: BTreeSet<NodeId>,
-    /// The suspects, and the members whose connections have failed. A connection tells of a killed process sooner than gossip does.
+    /// The suspects, and the members whose connections have failed. A connection tells of a killed process sooner than
+    /// gossip does.
     avoided: BTreeSet<NodeId>,
     /// When the next warning about a wrong clock may be logged.
     warns_at: Instant,
@@ -201,7 +202,8 @@ impl Worker {
         }
     }
 
-    /// Tells all nodes of a new catalogue or of new suspects. The node of a deleted keyspace ends, and its clients learn no outcome.
+    /// Tells all nodes of a new catalogue or of new suspects. The node of a deleted keyspace ends, and its clients
+    /// learn no outcome.
     fn follow_catalogue(&mut self, suspects: Option<BTreeSet<NodeId>>, now: Instant) {
         let catalogue = self.thread.member.catalogue.view.load().keyspaces().clone();
         if let Some(suspects) = suspects {
@@ -236,7 +238,8 @@ impl Worker {
         self.turn(GroupId(keyspace.id), requests.into_iter().map(Input::Request), now);
     }
 
-    /// The node of a keyspace, which is created at its first use. `None` if the catalogue of this member does not have the keyspace.
+    /// The node of a keyspace, which is created at its first use. `None` if the catalogue of this member does not have
+    /// the keyspace.
     fn node(&mut self, id: GroupId, now: Instant) -> Option<&mut Running> {
         if !self.running.contains_key(&id) {
             let keyspace = self.catalogue.get(id.0).filter(|it| it.kind.is_leaderless())?.clone();

@@ -1,13 +1,14 @@
 //! The users and roles that judge requests to a keyspace, and how old they may be.
 //!
 //! Users and roles are a part of group 0. A request to the default keyspace is judged by the state that answers it. The
-//! other keyspaces are groups of their own, whose logs do not know the users. The member that takes a request judges it by
-//! the newest users that it knows, reads after the state was read and writes before they are proposed.
+//! other keyspaces are groups of their own, whose logs do not know the users. The member that takes a request judges it
+//! by the newest users that it knows, reads after the state was read and writes before they are proposed.
 //!
-//! A member can be cut off from the majority of group 0 and still serve another keyspace. So it asks that majority every
-//! few seconds whether its users are the newest ([`keep_confirmed`]). After `--users-max-age` without an answer, the member
-//! serves no other keyspace. Thus a right that was taken away ends everywhere within that time. A member that knows no
-//! user needs no such answer: clusters without users keep their other keyspaces when group 0 has no majority.
+//! A member can be cut off from the majority of group 0 and still serve another keyspace. So it asks that majority
+//! every few seconds whether its users are the newest ([`keep_confirmed`]). After `--users-max-age` without an answer,
+//! the member serves no other keyspace. Thus a right that was taken away ends everywhere within that time. A member
+//! that knows no user needs no such answer: clusters without users keep their other keyspaces when group 0 has no
+//! majority.
 
 use crate::errors;
 use crate::errors::not_applied;
@@ -25,7 +26,8 @@ use tonic::Status;
 /// The smallest limit on the age of the users and roles that judge requests to other keyspaces than the default one.
 pub const MIN_USERS_MAX_AGE: Duration = Duration::from_secs(5);
 
-/// How long a request waits for a confirmation after earlier ones have stopped. Clients then have time for another member.
+/// How long a request waits for a confirmation after earlier ones have stopped. Clients then have time for another
+/// member.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// How often a member asks whether its users and roles are the newest.
@@ -70,8 +72,8 @@ impl Service {
         most.is_zero() || is_unused(users) || self.confirmed.age().is_some_and(|age| age < most)
     }
 
-    /// Makes sure that this member's users and roles are new enough for other keyspaces than the default one. Call it before a
-    /// caller is identified.
+    /// Makes sure that this member's users and roles are new enough for other keyspaces than the default one. Call it
+    /// before a caller is identified.
     ///
     /// # Errors
     /// When no majority of group 0 answers.
@@ -96,7 +98,8 @@ impl Service {
         Ok(())
     }
 
-    /// Checks the rights for a write, before any limit. The logs of other keyspaces than the default one do not know the users.
+    /// Checks the rights for a write, before any limit. The logs of other keyspaces than the default one do not know
+    /// the users.
     ///
     /// # Errors
     /// Why the caller may not write this, in etcd's words.
@@ -107,7 +110,8 @@ impl Service {
             return Ok(());
         }
         if keyspace == 0 {
-            // The log has the last word, also about the keys of leases. But a write without a right must not raise an alarm.
+            // The log has the last word, also about the keys of leases. But a write without a right must not raise an
+            // alarm.
             let judge = |view: &View| view.auth().authorize_in(caller, 0, action, |_| Ok(vec![]));
             if validate::cost(action) == 0 || judge(&view).is_ok() {
                 return Ok(());
@@ -147,8 +151,8 @@ fn needs_keys_of_a_lease(action: &Action) -> bool {
 }
 
 /// Asks every few seconds whether this member knows the newest users and roles, if other keyspaces need that. Never
-/// returns. While there are no users, every moment counts as a confirmation. So open streams go on when the first user is
-/// added.
+/// returns. While there are no users, every moment counts as a confirmation. So open streams go on when the first user
+/// is added.
 pub async fn keep_confirmed(service: &Service) {
     let mut ticks = tokio::time::interval(CONFIRM_EVERY);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

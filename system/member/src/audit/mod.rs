@@ -5,9 +5,9 @@
 //! leaves another record on disk *before* it is carried out; if that record cannot be written, the call is refused. A
 //! call on keys is served even if it cannot be recorded, and is counted as lost.
 //!
-//! The keys of a call are noted while it is served ([`note`], [`note_span`]), by its task and by the tasks that it starts
-//! and waits for ([`sharing_notes`]). If a client goes away before the response, the record says so. A record has a
-//! bounded size, whatever its call has sent.
+//! The keys of a call are noted while it is served ([`note`], [`note_span`]), by its task and by the tasks that it
+//! starts and waits for ([`sharing_notes`]). If a client goes away before the response, the record says so. A record
+//! has a bounded size, whatever its call has sent.
 
 pub mod chain;
 mod notes;
@@ -241,7 +241,8 @@ impl Audit {
         *self.position.borrow()
     }
 
-    /// Passes a checkpoint to `anchor` at the interval of checkpoints, unless it has taken one since the last call. Never returns.
+    /// Passes a checkpoint to `anchor` at the interval of checkpoints, unless it has taken one since the last call.
+    /// Never returns.
     pub async fn keep_anchored(
         &self,
         member: u64,
@@ -260,8 +261,8 @@ impl Audit {
         }
     }
 
-    /// Syncs records that no call waits for, sends checkpoints of this log to all members, and writes down theirs. Never
-    /// returns. `limit` is the most bytes of a request.
+    /// Syncs records that no call waits for, sends checkpoints of this log to all members, and writes down theirs.
+    /// Never returns. `limit` is the most bytes of a request.
     pub async fn keep(&self, host: &Host, limit: usize) {
         // Checkpoints wait for a quorum, which must not delay the syncs.
         tokio::join!(self.keep_synced(), self.keep_checkpoints(host, limit));

@@ -1,4 +1,5 @@
-//! Responses to requests that are not gRPC: health, version, metrics, the dashboard, the files of ledgers and the JSON API.
+//! Responses to requests that are not gRPC: health, version, metrics, the dashboard, the files of ledgers and the JSON
+//! API.
 
 use super::Front;
 use super::answer::{JSON, not_found, only_get, text, with};

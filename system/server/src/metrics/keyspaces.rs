@@ -1,7 +1,8 @@
 //! The metrics of the keyspaces that this member keeps. The default keyspace has etcd's metrics.
 //!
-//! A member may keep 10,000 keyspaces, and every sample costs memory where it is collected. So an idle keyspace has three
-//! samples, and others are left out while they are 0. A deleted keyspace has none, and its counters are forgotten.
+//! A member may keep 10,000 keyspaces, and every sample costs memory where it is collected. So an idle keyspace has
+//! three samples, and others are left out while they are 0. A deleted keyspace has none, and its counters are
+//! forgotten.
 
 use quorate_host::GroupId;
 use quorate_member::keyspace::Keyspaces;

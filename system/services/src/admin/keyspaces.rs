@@ -41,8 +41,8 @@ impl KeyspaceService {
         KeyspaceService { service }
     }
 
-    /// A client for a member that keeps the keyspace, if this member does not. Only members that keep a strong keyspace know its size.
-    /// The caller does without the size if it is named by a certificate, which cannot be passed on.
+    /// A client for a member that keeps the keyspace, if this member does not. Only members that keep a strong keyspace
+    /// know its size. The caller does without the size if it is named by a certificate, which cannot be passed on.
     fn elsewhere<T>(
         &self,
         request: &Request<T>,
@@ -52,12 +52,11 @@ impl KeyspaceService {
             || keyspace.kind.is_leaderless()
             || keyspace.is_sharded()
             || self.service.host.keyspace(GroupId(keyspace.id)).is_some();
-        let known = Known::of(request);
-        let is_forwarded = request.metadata().contains_key(FORWARDED);
-        if is_here || is_forwarded || known.is_named_by_certificate() {
+        if is_here || !may_pass_on(request) {
             return Ok(None);
         }
-        let keeper = self.service.route.keeper(&self.service.host, keyspace, &known)?;
+        let keeper =
+            self.service.route.keeper(&self.service.host, keyspace, &Known::of(request))?;
         Ok(Some(KeyspaceClient::new(keeper)))
     }
 
@@ -75,7 +74,8 @@ impl KeyspaceService {
         placement::current(&self.service, Placement::default())
     }
 
-    /// Begins the move to another number of replicas, so that the answer shows it. If that fails, the leader of group 0 does it.
+    /// Begins the move to another number of replicas, so that the answer shows it. If that fails, the leader of group 0
+    /// does it.
     async fn resize<T>(&self, request: &Request<T>, keyspace: Keyspace) -> Keyspace {
         let up = placement::connected(&self.service);
         let change = self.placement().change(&keyspace, &up);
@@ -136,7 +136,8 @@ impl KeyspaceService {
         }
     }
 
-    /// The description with the shards of a sharded keyspace, or with the size of an eventual one if all its members tell theirs in time.
+    /// The description with the shards of a sharded keyspace, or with the size of an eventual one if all its members
+    /// tell theirs in time.
     async fn sized_info(
         &self,
         keyspace: &Keyspace,
@@ -201,6 +202,10 @@ fn not_the_default(name: &str) -> Result<(), Status> {
         return Err(Status::failed_precondition(why));
     }
     Ok(())
+}
+
+fn may_pass_on<T>(request: &Request<T>) -> bool {
+    !request.metadata().contains_key(FORWARDED) && !Known::of(request).is_named_by_certificate()
 }
 
 #[tonic::async_trait]
@@ -361,15 +366,15 @@ impl Rpcs for KeyspaceService {
             return Err(quorate_member::keyspace::unseen(&view, name));
         }
         let permissions = permissions(&self.service, &known, &view).remove(&id).unwrap_or_default();
-        if let Some(record) = record {
-            return Ok(self.response(pb::KeyspaceInfo {
-                permissions,
-                ..ledger::info(&self.service, record)
-            }));
-        }
-        let keyspace = found?;
+        let keeper = match (record, &found) {
+            (Some(record), _) if may_pass_on(&request) => {
+                ledger::elsewhere(&self.service, record, &known).map(KeyspaceClient::new)
+            }
+            (None, Ok(keyspace)) => self.elsewhere(&request, keyspace).ok().flatten(),
+            _ => None,
+        };
         // If no member that keeps it answers, this one describes it without its size.
-        if let Ok(Some(mut keeper)) = self.elsewhere(&request, &keyspace) {
+        if let Some(mut keeper) = keeper {
             let mut copy = Request::new(request.get_ref().clone());
             *copy.metadata_mut() = request.metadata().clone();
             match keeper.describe(copy).await {
@@ -377,8 +382,14 @@ impl Rpcs for KeyspaceService {
                 answered => return answered,
             }
         }
-        let info = self.sized_info(&keyspace, &self.placement(), Instant::now()).await;
-        Ok(self.response(self.shown_to(&known, pb::KeyspaceInfo { permissions, ..info })))
+        let info = match record {
+            Some(record) => ledger::info(&self.service, record),
+            None => self.shown_to(
+                &known,
+                self.sized_info(&found?, &self.placement(), Instant::now()).await,
+            ),
+        };
+        Ok(self.response(pb::KeyspaceInfo { permissions, ..info }))
     }
 
     async fn list(

@@ -6,7 +6,9 @@ use quorate_host::GroupId;
 use quorate_host::ledger::group_of;
 use quorate_ledger::{Founding, Policy, Roster};
 use quorate_member::errors::{self, settled};
+use quorate_member::known::Known;
 use quorate_member::placement;
+use quorate_member::route::forward::Keeper;
 use quorate_member::service::Service;
 use quorate_node::placement::Placement;
 use quorate_store::proposal::Effect;
@@ -146,6 +148,13 @@ pub async fn delete(
     change(service, caller, Effect::DeleteLedger(record.id)).await.map(|_| info)
 }
 
+/// A member that knows the size of a ledger, if this one does not.
+pub fn elsewhere(service: &Service, record: &LedgerRecord, known: &Known) -> Option<Keeper> {
+    let is_here = record.members.contains(&service.host.member_id()) || !upkeep::is_founded(record);
+    (!is_here)
+        .then(|| service.route.one_of(&service.host, &record.name, &record.members, known).ok())?
+}
+
 /// The description of a ledger as a keyspace. Its entries count as keys.
 pub fn info(service: &Service, record: &LedgerRecord) -> pb::KeyspaceInfo {
     let state = service.host.ledger(GroupId(record.group)).map(|ledger| ledger.state());
@@ -168,13 +177,15 @@ pub fn info(service: &Service, record: &LedgerRecord) -> pb::KeyspaceInfo {
             ..Default::default()
         }
     };
+    let mut replicas = Vec::from_iter(record.members.iter().map(replica));
+    replicas.sort_by(|one, other| one.name.cmp(&other.name));
     let moves = !upkeep::is_founded(record);
     pb::KeyspaceInfo {
         name: record.name.clone(),
         id: record.id,
         kind: pb::KeyspaceKind::LEDGER,
         settings: Some((&record.settings).into()),
-        replicas: record.members.iter().map(replica).collect(),
+        replicas,
         moves,
         keys,
         bytes,

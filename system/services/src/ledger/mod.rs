@@ -1,7 +1,7 @@
 //! `quorate.v1.Ledger`, and the records of ledgers in the catalogue.
 //!
-//! A call names a ledger by its name or by its origin. The origin also reaches a replica whose ledger the catalogue does
-//! not have any more, for users with the role root.
+//! A call names a ledger by its name or by its origin. The origin also reaches a replica whose ledger the catalogue
+//! does not have any more, for users with the role root.
 
 pub mod admin;
 mod api;

@@ -1,7 +1,7 @@
 //! `quorate.v1.LedgerOperator`: the instructions of an operator to the replica of its own member.
 
 use super::{is_in_roster, perform, refused, with_origin};
-use quorate_host::ledger::keys;
+use quorate_host::ledger::{Ledger, keys};
 use quorate_ledger::{Instruction, Note, Operation};
 use quorate_member::audit;
 use quorate_member::known::{FORWARDED, Known};
@@ -14,6 +14,21 @@ use tonic::{Request, Response, Status};
 
 /// The service.
 pub struct OperatorService(pub Arc<Service>);
+
+/// The replica of this member. It gets a few seconds to reach an epoch that the operator has seen at another one.
+async fn in_epoch(service: &Service, origin: &str, epoch: u64) -> Option<Ledger> {
+    let is_ready = |ledger: &Ledger| {
+        let state = ledger.state();
+        state.policy.epoch().number >= epoch || !is_in_roster(service, &state)
+    };
+    for _ in 0..100 {
+        if with_origin(service, origin).as_ref().is_some_and(is_ready) {
+            break;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(25)).await;
+    }
+    with_origin(service, origin)
+}
 
 #[tonic::async_trait]
 impl LedgerOperator for OperatorService {
@@ -47,8 +62,8 @@ impl LedgerOperator for OperatorService {
                 "quorate: the newest key in the data directory of member {member:x} has not signed the instruction"
             )));
         }
-        let ledger = with_origin(service, &origin);
-        let ledger = ledger
+        let ledger = in_epoch(service, &origin, epoch)
+            .await
             .ok_or_else(|| cannot(format!("member {member:x} has no replica of {origin}")))?;
         let state = ledger.state();
         let (present, takes_part) = (state.policy.epoch().number, is_in_roster(service, &state));

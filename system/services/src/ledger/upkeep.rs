@@ -1,5 +1,5 @@
-//! The work for ledgers in the background: it keeps their records up to date, founds restored ledgers again, and anchors
-//! the audit log.
+//! The work for ledgers in the background: it keeps their records up to date, founds restored ledgers again, and
+//! anchors the audit log.
 
 use super::admin::{change, with_policy};
 use super::{is_in_roster, lies, peers, random};
@@ -90,7 +90,8 @@ async fn found_again(service: &Service, record: &LedgerRecord) -> Option<Policy>
     Policy::found(founding, roster).ok()
 }
 
-/// Appends the checkpoints of this member's audit log to the ledger with this name. Never returns if there is such a log.
+/// Appends the checkpoints of this member's audit log to the ledger with this name. Never returns if there is such a
+/// log.
 pub async fn anchor_audit_log(service: &Service, name: &str) {
     let anchor = async |checkpoint: Checkpoint| {
         let record = service.view().keyspaces().ledger(name).cloned();

@@ -57,7 +57,8 @@ impl Cluster {
         Cluster::start_with(&["--auth-token-ttl=6", "--bcrypt-cost=4"])
     }
 
-    /// Three members with a Redis port. `databases` are the keyspaces of the databases. All but `default`, which is strong, are created as eventual ones.
+    /// Three members with a Redis port. `databases` are the keyspaces of the databases. All but `default`, which is
+    /// strong, are created as eventual ones.
     pub fn with_redis(databases: &[(u32, &str)]) -> Cluster {
         let named = databases.iter().map(|(number, name)| format!("{number}={name}"));
         let named = format!("--redis-db={}", named.collect::<Vec<_>>().join(","));
@@ -76,7 +77,8 @@ impl Cluster {
         cluster
     }
 
-    /// Where Redis clients reach each member, as `host:port`: the system has chosen the ports, and the members log them.
+    /// Where Redis clients reach each member, as `host:port`: the system has chosen the ports, and the members log
+    /// them.
     pub fn redis_endpoints(&self) -> Vec<String> {
         self.chosen_for("--listen-redis-urls")
     }

@@ -1,5 +1,5 @@
-//! The audit record of every call of every face. A new gRPC call or Consul endpoint does not compile without a row, and each
-//! Redis command is sent as the table of commands describes it.
+//! The audit record of every call of every face. A new gRPC call or Consul endpoint does not compile without a row, and
+//! each Redis command is sent as the table of commands describes it.
 
 use std::path::PathBuf;
 
@@ -104,7 +104,8 @@ fn row_of_rpc(rpc: Rpc) -> &'static str {
         StreamsAppend | StreamsRetain | StreamsSaveSnapshot => "w /quorate/*",
         StreamsCreateGroup | StreamsDeleteGroup | StreamsReceive | StreamsSettle => "w /quorate/*",
         CutScan => "r \\x00",
-        // The requests of these calls name the default keyspace, or none that exists, or cannot be served in the default one.
+        // The requests of these calls name the default keyspace, or none that exists, or cannot be served in the
+        // default one.
         KeyspaceDescribe | MonitorHeatMap | BackupSave | CutDecisions | DataUpdate => "",
         KvCompact | LeaseLeaseGrant | LeaseLeaseKeepAlive | DataNewOperationId => "",
         AuthAuthStatus | AuthUserList | AuthRoleList | GuardList | ConfigList => "",

@@ -43,7 +43,8 @@ pub struct Prove {
 pub struct Checkpoint {
     #[command(flatten)]
     source: Source,
-    /// Go on, and look for a new checkpoint at this interval. A failure is reported and tried again, unless it is a fork
+    /// Go on, and look for a new checkpoint at this interval. A failure is reported and tried again, unless it is a
+    /// fork
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     every: Option<Duration>,
     /// A command that gets each checkpoint on its standard input
