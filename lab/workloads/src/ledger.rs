@@ -54,18 +54,7 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
     honest.retain(|member| !test.liars.contains(&member.name));
     let client =
         connect(&Vec::from_iter(honest.iter().map(|it| it.client_url.clone())), OPEN_LIMIT)?;
-    let settings = Some(KeyspaceSettings { replicas: count as u32, ..Default::default() });
-    let request = KeyspaceCreateRequest { name: NAME.into(), kind: KeyspaceKind::LEDGER, settings };
-    client
-        .keyspace_create(request)
-        .await
-        .map_err(|error| format!("the ledger cannot be created: {error}"))?;
-    let first = open(&client, NAME);
-    let origin = retry("the ledger does not begin", async || first.checkpoint().await)
-        .await?
-        .checkpoint
-        .origin
-        .clone();
+    let origin = create(&client, count).await?;
     let (ledger, journal, seen) =
         (open(&client, &origin), test.journal(0)?, RefCell::<Observed>::default());
     let members = test.each_member(&origin)?.into_iter().zip(&test.members);
@@ -125,6 +114,19 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
         judged = work => judged,
         never = follow(&follower, &seen) => never,
     }
+}
+
+/// Creates the ledger, and returns its origin.
+async fn create(client: &Client, count: usize) -> Result<String, String> {
+    let settings = Some(KeyspaceSettings { replicas: count as u32, ..Default::default() });
+    let request = KeyspaceCreateRequest { name: NAME.into(), kind: KeyspaceKind::LEDGER, settings };
+    client
+        .keyspace_create(request)
+        .await
+        .map_err(|error| format!("the ledger cannot be created: {error}"))?;
+    let first = open(client, NAME);
+    let first = retry("the ledger does not begin", async || first.checkpoint().await).await?;
+    Ok(first.checkpoint.origin.clone())
 }
 
 fn open(client: &Client, name: &str) -> Ledger {

@@ -56,10 +56,9 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::LeaseLeaseLeases => Needs::User,
         Rpc::DataGet | Rpc::DataPut | Rpc::DataDelete | Rpc::DataUpdate => Needs::Keys,
         Rpc::DataScan | Rpc::DataBatch | Rpc::DataTransact | Rpc::DataWatch => Needs::Keys,
-        Rpc::DataHistory | Rpc::CutScan => Needs::Keys,
+        Rpc::DataHistory | Rpc::CutScan | Rpc::RedisExecute => Needs::Keys,
         Rpc::DataNewOperationId => Needs::User,
         Rpc::GuardSet | Rpc::GuardRemove => Needs::RootInLog,
-        Rpc::RedisExecute => Needs::Keys,
         Rpc::StreamsAppend | Rpc::StreamsRead | Rpc::StreamsSubscribe => Needs::Keys,
         Rpc::StreamsList | Rpc::StreamsRetain | Rpc::StreamsGetTracking => Needs::Keys,
         Rpc::StreamsSaveSnapshot | Rpc::StreamsGetSnapshot => Needs::Keys,
@@ -78,7 +77,7 @@ pub fn needs(rpc: Rpc) -> Needs {
             Needs::Root
         }
         // Users see the keyspaces in which they have a permission.
-        Rpc::KeyspaceDescribe => Needs::User,
+        Rpc::KeyspaceDescribe | Rpc::LedgerProve | Rpc::LedgerDescribe => Needs::User,
         Rpc::KeyspaceList | Rpc::IdsNext | Rpc::IdsGetLayout => Needs::User,
         Rpc::IdsSetLayout | Rpc::PlacementSet | Rpc::FaultsApply => Needs::Root,
         Rpc::PlacementList | Rpc::MonitorWatch => Needs::User,
@@ -91,7 +90,7 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::MaintenanceStatus => Needs::User,
         Rpc::MaintenanceDefragment | Rpc::MaintenanceHash | Rpc::MaintenanceHashKV => Needs::Root,
         Rpc::MaintenanceSnapshot | Rpc::BackupSave | Rpc::MaintenanceMoveLeader => Needs::Root,
-        Rpc::MaintenanceDowngrade => Needs::Root,
+        Rpc::MaintenanceDowngrade | Rpc::LedgerOperatorInstruct => Needs::Root,
         Rpc::AuthAuthEnable | Rpc::AuthAuthDisable => Needs::RootInLog,
         Rpc::AuthAuthStatus | Rpc::GossipAvoid => Needs::Anybody,
         Rpc::AuthAuthenticate => Needs::Nothing,
@@ -108,9 +107,6 @@ pub fn needs(rpc: Rpc) -> Needs {
         Rpc::LockUnlock | Rpc::ElectionCampaign | Rpc::ElectionProclaim => Needs::Keys,
         Rpc::ElectionLeader | Rpc::ElectionObserve | Rpc::ElectionResign => Needs::Keys,
         Rpc::LedgerAppend | Rpc::LedgerGet | Rpc::LedgerFollow | Rpc::LedgerFile => Needs::Keys,
-        // Any permission in the ledger.
-        Rpc::LedgerProve | Rpc::LedgerDescribe => Needs::User,
-        Rpc::LedgerOperatorInstruct => Needs::Root,
         _ => Needs::Root,
     }
 }

@@ -198,6 +198,14 @@ fn labels_are_found_where_promql_has_them() {
     assert_eq!(found.into_iter().collect::<Vec<_>>(), ["job", "le", "x", "y", "z"]);
 }
 
+/// A cluster that has all metrics: Quorate's has a ledger.
+async fn cluster_with_all_metrics() -> Cluster {
+    match Kind::current() {
+        Kind::Etcd => Cluster::three(&[]).await,
+        Kind::Quorate => crate::services::ledger::start(4, &[]).await.0,
+    }
+}
+
 #[tokio::test]
 async fn every_metric_of_the_dashboard_and_the_alerts_is_there() {
     let deploy = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy");
@@ -235,10 +243,7 @@ async fn every_metric_of_the_dashboard_and_the_alerts_is_there() {
         names.remove("etcd_network_peer_sent_failures_total");
     }
 
-    let cluster = match Kind::current() {
-        Kind::Etcd => Cluster::three(&[]).await,
-        Kind::Quorate => crate::services::ledger::start(4, &[]).await.0,
-    };
+    let cluster = cluster_with_all_metrics().await;
     let leader = cluster.leader().await;
     let client = cluster.client_of(leader).await;
     client.put(put("k", "v")).await.unwrap();

@@ -40,6 +40,7 @@ mod invariant;
 mod json;
 mod keeper;
 mod keyspace;
+mod keyspace_print;
 mod keyspace_settings;
 mod latch;
 mod lease;

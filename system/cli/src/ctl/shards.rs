@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::failure::{BAD_ARGUMENTS, Failure};
 use super::global::Global;
-use super::keyspace::{figure, keepers, replica_as_json};
+use super::keyspace_print::{figure, keepers, replica_as_json};
 use super::output::Output;
 use super::snapshot::progress::Progress;
 

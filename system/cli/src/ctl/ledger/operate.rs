@@ -242,6 +242,22 @@ pub async fn erase(
     Ok(())
 }
 
+/// A replica as a row of the status, and for programs.
+fn replica(
+    LedgerReplica { member, name, key, primary, signed, size, approves }: &LedgerReplica,
+) -> (Vec<String>, serde_json::Value) {
+    let yes = |is: &bool| if *is { "yes" } else { "" }.to_owned();
+    let approved =
+        Vec::from_iter(approves.lines().filter_map(|line| line.split([' ', '@']).nth(2)));
+    let heard = size.map_or_else(|| "silent".to_owned(), |size| size.to_string());
+    let row = vec![name.clone(), yes(primary), yes(signed), heard, key.clone(), approved.join(" ")];
+    let member = format!("{member:x}");
+    (
+        row,
+        json!({"member": member, "name": name, "key": key, "primary": primary, "signed": signed, "size": size, "approves": approves}),
+    )
+}
+
 pub async fn status(global: &Global, output: &mut Output) -> Result<(), Failure> {
     let it = global.client()?.ledger_describe(LedgerDescribeRequest {}).await?;
     let name = |id: u64| {
@@ -250,25 +266,6 @@ pub async fn status(global: &Global, output: &mut Output) -> Result<(), Failure>
             .find(|it| it.member == id)
             .map_or_else(|| format!("{id:x}"), |it| it.name.clone())
     };
-    let yes = |is: bool| if is { "yes" } else { "" }.to_owned();
-    let replica =
-        |LedgerReplica { member, name, key, primary, signed, size, approves }: &LedgerReplica| {
-            let approved = approves.lines().filter_map(|line| line.split([' ', '@']).nth(2));
-            let heard = size.map_or_else(|| "silent".to_owned(), |size| size.to_string());
-            let row = vec![
-                name.clone(),
-                yes(*primary),
-                yes(*signed),
-                heard,
-                key.clone(),
-                Vec::from_iter(approved).join(" "),
-            ];
-            let member = format!("{member:x}");
-            (
-                row,
-                json!({"member": member, "name": name, "key": key, "primary": primary, "signed": signed, "size": size, "approves": approves}),
-            )
-        };
     let block = |LedgerBlock { number, hash, member, first, entries, .. }: &LedgerBlock| {
         let (hash, by) = (
             BASE64_STANDARD.encode(hash),
