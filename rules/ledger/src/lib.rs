@@ -70,4 +70,4 @@ pub use note::{Note, PrivateKey, PublicKey};
 pub use policy::{Epoch, Founding, Policy, Roster};
 pub use proof::{Checkpoint, Growth, Proof};
 pub use replica::Replica;
-pub use store::Reader;
+pub use store::{Newest, Reader};

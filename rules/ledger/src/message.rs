@@ -39,9 +39,12 @@ pub enum Write {
     Block(Block),
     /// The policy, and all that the PBFT of its epoch needs. It replaces all earlier writes but the blocks.
     Summary { policy: Policy, writes: Vec<pbft::Write> },
+    /// A checkpoint that a quorum has signed. With it, a replica can serve its entries after a restart without the
+    /// others.
+    Signed(Note),
 }
 
-cases!(Write: 1 Order(write), 2 Block(block), 3 Summary { policy, writes });
+cases!(Write: 1 Order(write), 2 Block(block), 3 Summary { policy, writes }, 4 Signed(note));
 
 impl Message {
     /// Its bytes.

@@ -37,7 +37,8 @@ const CHECKPOINT: u8 = 7;
 const POLICY: u8 = 8;
 const MARK: u8 = 9;
 
-/// A record has the hashes for this height of the tree. A proof among 10 million entries reads at most 11 of them.
+/// A record has the hashes for this height of the tree. A proof among 10 million entries reads at most 6 of them,
+/// besides those of the right edge.
 const HEIGHT: u32 = 4;
 const WIDTH: u64 = 1 << HEIGHT;
 
@@ -60,9 +61,16 @@ pub(crate) struct Head {
 
 fields!(Head: blocks, hash, size, bytes);
 
+/// What every proof needs of the newest checkpoint of a view. A host keeps it beside the view.
+pub struct Newest {
+    signed: (Note, Checkpoint),
+    edge: Edge,
+}
+
 /// Reads a ledger in a published view of its engine.
 pub struct Reader<'a, V> {
     view: &'a V,
+    newest: Option<&'a Newest>,
     /// The records of hashes that were read.
     hashes: BTreeMap<(u32, u64), Vec<Hash>>,
     checkpoint: OnceCell<Result<(Note, Checkpoint)>>,
@@ -71,7 +79,21 @@ pub struct Reader<'a, V> {
 impl<'a, V: EngineRead> Reader<'a, V> {
     /// A reader for one request.
     pub fn new(view: &'a V) -> Reader<'a, V> {
-        Reader { view, hashes: BTreeMap::new(), checkpoint: OnceCell::new() }
+        Reader::knowing(view, None)
+    }
+
+    /// A faster reader, with what [`Reader::newest`] has returned for this view.
+    pub fn knowing(view: &'a V, newest: Option<&'a Newest>) -> Reader<'a, V> {
+        Reader { view, newest, hashes: BTreeMap::new(), checkpoint: OnceCell::new() }
+    }
+
+    /// Reads the newest checkpoint for [`Reader::knowing`].
+    ///
+    /// # Errors
+    /// There is none yet, or the engine cannot be read.
+    pub fn newest(mut self) -> Result<Newest> {
+        let signed = self.checkpoint()?.clone();
+        Ok(Newest { edge: self.edge(0..signed.1.size)?, signed })
     }
 
     fn get<T: Wire>(&self, key: &[u8]) -> Result<Option<T>> {
@@ -89,6 +111,9 @@ impl<'a, V: EngineRead> Reader<'a, V> {
     /// # Errors
     /// There is none yet, or the engine cannot be read.
     pub fn checkpoint(&self) -> Result<&(Note, Checkpoint)> {
+        if let Some(newest) = self.newest {
+            return Ok(&newest.signed);
+        }
         let unsigned = || Error::Unavailable("this replica has no signed checkpoint yet".into());
         let read = || {
             let note: Note = self.get(&[CHECKPOINT])?.ok_or_else(unsigned)?;
@@ -212,14 +237,24 @@ impl<'a, V: EngineRead> Reader<'a, V> {
         let mut edge = Edge { size: end - start, roots: Vec::new() };
         while start < end {
             let height = (end - start).ilog2();
-            let (level, count) = (height / HEIGHT, 1 << (height % HEIGHT));
-            let first = start >> (level * HEIGHT);
-            let hashes = self.record(level, first / WIDTH)?.get((first % WIDTH) as usize..);
-            let hashes = hashes.and_then(|it| it.get(..count)).ok_or_else(|| damaged("a hash"))?;
-            edge.roots.push(tree::root_of(hashes));
+            edge.roots.push(self.complete(start, height)?);
             start += 1 << height;
         }
         Ok(edge)
+    }
+
+    /// The root of the subtree with `2 ^ height` leaves from `start` on.
+    fn complete(&mut self, start: u64, height: u32) -> Result<Hash> {
+        let edge = self.newest.map(|it| &it.edge);
+        if let Some(edge) = edge
+            .filter(|it| it.size >> height == (start >> height) + 1 && it.size >> height & 1 == 1)
+        {
+            return Ok(edge.roots[start.count_ones() as usize]);
+        }
+        let (level, count) = (height / HEIGHT, 1 << (height % HEIGHT));
+        let first = start >> (level * HEIGHT);
+        let hashes = self.record(level, first / WIDTH)?.get((first % WIDTH) as usize..);
+        hashes.and_then(|it| it.get(..count)).map(tree::root_of).ok_or_else(|| damaged("a hash"))
     }
 
     fn record(&mut self, level: u32, number: u64) -> Result<&[Hash]> {
@@ -302,8 +337,13 @@ impl<E: Engine> Store<E> {
         self.set(&[POLICY], &policy.encoded());
     }
 
-    pub fn put_checkpoint(&mut self, note: &Note) {
-        self.set(&[CHECKPOINT], &note.encoded());
+    /// Stores a checkpoint of applied entries, unless the engine has a newer one.
+    pub fn put_checkpoint(&mut self, note: &Note) -> Result<()> {
+        let size = note.text.parse::<Checkpoint>()?.size;
+        if size <= self.head.size && !self.reader().checkpoint().is_ok_and(|it| it.1.size > size) {
+            self.set(&[CHECKPOINT], &note.encoded());
+        }
+        Ok(())
     }
 
     /// Stores a block that is known to be in the ledger.

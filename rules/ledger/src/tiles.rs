@@ -238,7 +238,9 @@ pub fn check(
         for (tile, hashes) in files.into_iter().filter(|it| it.0.level.is_some()) {
             let (bytes, is_exact) = tile.fetch(&mut read)?;
             if !bytes.starts_with(&hashes) || is_exact && bytes.len() > hashes.len() {
-                return Err(invalid!("{tile} does not have the hashes of its entries"));
+                return Err(invalid!(
+                    "{tile} does not have the hashes of the entries: it or their file is damaged"
+                ));
             }
         }
     }

@@ -111,6 +111,26 @@ async fn appends_survive_the_death_of_the_primary_of_a_quorum_and_of_all() {
 }
 
 #[tokio::test]
+async fn concurrent_appends_of_one_client_get_their_own_proofs() {
+    let (_cluster, shell) = start(4, &[]).await;
+    let endpoints = Vec::from_iter(shell.endpoints.iter().map(String::as_str));
+    let ledger = quorate_client::Client::new(options(&endpoints)).unwrap().ledger("audit").unwrap();
+    let writers =
+        (0..32).map(|writer| (writer, ledger.clone())).map(|(writer, ledger)| async move {
+            let mut proofs = Vec::new();
+            for number in 0..10 {
+                proofs.push(ledger.append(format!("{writer}.{number}")).await.unwrap());
+            }
+            proofs
+        });
+    let mut proofs = tokio::task::JoinSet::from_iter(writers).join_all().await.concat();
+    proofs.sort_by_key(|proof| proof.index);
+    assert_eq!(ledger.trusted().unwrap().newest.unwrap().checkpoint.size, 320);
+    let entries = ledger.read(0, 999).await.unwrap().entries;
+    assert_eq!(Vec::from_iter(proofs.into_iter().map(|proof| proof.entry)), entries);
+}
+
+#[tokio::test]
 async fn a_roll_back_and_a_fork_are_errors_with_both_checkpoints() {
     let (mut cluster, shell) = start(4, &[]).await;
     let copy = |cluster: &mut Cluster, member| {
@@ -150,6 +170,7 @@ async fn a_restored_ledger_has_the_entries_under_a_new_origin() {
     shell.run("snapshot save --all monday.db").ok();
     run(&shell, "append second --proof saved");
     shell.run("snapshot save --all tuesday.db --since monday.db").ok();
+    run(&shell, "export tiles");
     run(&shell, "append lost --proof lost");
     restart_all(&mut cluster, |cluster, member| {
         std::fs::remove_dir_all(cluster.data_dir(member)).unwrap();
@@ -160,12 +181,17 @@ async fn a_restored_ledger_has_the_entries_under_a_new_origin() {
     })
     .await;
     refused(&shell, "ledger append third --keyspace audit", "quorate ledger trust");
+    // A backup takes the new origin, and does not make it trusted.
+    assert!(shell.run("snapshot save wednesday.db").err.contains("Warning: audit is audit/"));
+    assert!(shell.path("wednesday.db").exists());
+    refused(&shell, "ledger get 0 --keyspace audit", "quorate ledger trust");
     run(&shell, "trust");
+    refused(&shell, "ledger export tiles --keyspace audit", "into a new directory");
     assert_eq!(run(&shell, "append third"), "2\n");
     assert_eq!(run(&shell, "get 0 --count 9"), "0\tfirst\n1\tsecond\n2\tthird\n");
     shell.run("ledger verify saved --policy policy").ok();
     run(&shell, "prove saved");
-    refused(&shell, "ledger prove lost --keyspace audit", "fork");
+    refused(&shell, "ledger prove lost --keyspace audit", "the restored backup had only 2");
 }
 
 #[tokio::test]
@@ -205,6 +231,34 @@ async fn limits_and_wrong_uses_are_refused_with_the_reason() {
     let mut operator = LedgerOperatorClient::new(cluster.client().await.channel());
     let answer = operator.instruct(pb::LedgerInstruction { member: member.0, note }).await;
     assert_eq!(answer.unwrap_err().code(), Code::PermissionDenied);
+}
+
+#[tokio::test]
+async fn operators_cannot_approve_a_useless_key_or_leave_a_copy_behind() {
+    let (cluster, mut shell) = start(4, &[]).await;
+    shell.endpoints.truncate(1);
+    let of = |member| format!("--data-dir {}", cluster.data_dir(member).display());
+    let policy: Policy = shell.read("policy").parse().unwrap();
+    let name = policy.epoch().roster.keys().values().next().unwrap().name();
+    for (name, why) in [(name, "not the newest key"), ("n9@99", "no running member")] {
+        let key = PrivateKey::new(name, &[7; 32]).unwrap();
+        refused(
+            &shell,
+            &format!("ledger approve --keyspace audit {} --add {}", of(0), key.public()),
+            why,
+        );
+    }
+    for epoch in 1..=4 {
+        let key = shell.run(&format!("ledger key --new {}", of(epoch - 1))).ok();
+        let done = run(&shell, &format!("approve --add {key} {} {} {}", of(1), of(2), of(3)));
+        assert!(done.starts_with(&format!("epoch {epoch} has")), "{done}");
+    }
+    shell.run("keyspace delete audit --force").ok();
+    for member in 0..4 {
+        refused(&shell, "downgrade validate 0.1.0+10", "erase it first");
+        shell.run(&format!("ledger erase --keyspace {} {}", policy.origin(), of(member))).ok();
+    }
+    shell.run("downgrade validate 0.1.0+10").ok();
 }
 
 #[tokio::test]

@@ -15,6 +15,7 @@ use clap::Args;
 use quorate_client::ledger::Ledger;
 use quorate_client::native::LedgerDescribeRequest;
 use quorate_client::{Client, Options};
+use quorate_ledger::{Policy, Reader};
 use quorate_storage::engine::{self, Generations};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -91,7 +92,9 @@ impl Members<'_> {
 async fn append(ledger: &Ledger, count: usize, bytes: usize) -> Result<u64> {
     static SENT: AtomicU64 = AtomicU64::new(0);
     let id = || SENT.fetch_add(1, Ordering::Relaxed);
-    let entries = (0..count).map(|_| Bytes::from(format!("{:0bytes$x}", id()))).collect();
+    let entries = (0..count)
+        .map(|_| Bytes::from([&id().to_be_bytes(), &[b'x'; 256][8..bytes]].concat()))
+        .collect();
     ledger.append_once(&id().to_string(), entries).await.map(|_| count as u64).map_err(wrong)
 }
 
@@ -241,19 +244,31 @@ async fn measure_large(mut members: Members<'_>, millions: u64) -> Result<()> {
     let directory = quorate_storage::DataDir::open(members.data(0)).map_err(wrong)?;
     let path = directory.group_state_path(1 << 62 | policy.founding().number() >> 2);
     let generations = Generations::open(&path, engine::Options::small()).map_err(wrong)?;
-    let (engine, mut dice) =
-        (generations.open_current().map_err(wrong)?, quorate_base::Dice::new(1));
-    let size = quorate_ledger::Reader::new(&engine).checkpoint().map_err(wrong)?.1.size;
-    let mut times = Vec::new();
-    for _ in 0..20_000 {
-        let (index, begun) = (dice.below(size), Instant::now());
-        let proof = quorate_ledger::Reader::new(&engine).proof(index).map_err(wrong)?;
-        times.push(begun.elapsed().as_secs_f64() * 1e6);
-        policy.check_proof(&proof).map_err(wrong)?;
+    measure_proofs(&generations.open_current().map_err(wrong)?, &policy).map_err(wrong)
+}
+
+/// Times the proofs of random entries as a member makes them, without the network.
+fn measure_proofs(
+    engine: &engine::LsmEngine,
+    policy: &Policy,
+) -> std::result::Result<(), quorate_ledger::Error> {
+    let (newest, mut dice) = (Reader::new(engine).newest()?, quorate_base::Dice::new(1));
+    let reader = || Reader::knowing(engine, Some(&newest));
+    let size = reader().checkpoint()?.1.size;
+    for (what, has_entry) in [("the proof", false), ("the entry and its proof", true)] {
+        let mut times = Vec::new();
+        for _ in 0..20_000 {
+            let (index, begun) = (dice.below(size), Instant::now());
+            match has_entry {
+                true => drop(reader().proof(index)?),
+                false => drop(reader().inclusion(index..index + 1)?),
+            }
+            times.push(begun.elapsed().as_secs_f64() * 1e6);
+        }
+        let (median, p99) = (median(&mut times), times[times.len() * 99 / 100]);
+        println!("{what} for a random one of {size} entries: {median:.0} µs, p99 {p99:.0} µs");
     }
-    let (median, p99) = (median(&mut times), times[times.len() * 99 / 100]);
-    println!("a random one of {size} entries with its proof: {median:.0} µs, p99 {p99:.0} µs");
-    Ok(())
+    (0..1_000).try_for_each(|_| policy.check_proof(&reader().proof(dice.below(size))?).map(drop))
 }
 
 /// Runs the benchmark, and prints its results.

@@ -72,8 +72,10 @@ impl<E: Engine> Replica<E> {
         if policies.is_empty() && head.blocks > 0 && (head.blocks, head.hash) != founders.blocks {
             return Err(invalid!("{} does not continue the restored entries", policy.origin()));
         }
+        let mut signed = None;
         for write in journal {
             match write {
+                Write::Signed(note) => signed = Some(note),
                 Write::Block(block) if block.number > store.head.blocks => store.put(block),
                 Write::Block(_) => {}
                 Write::Order(write) => writes.push(write.clone()),
@@ -87,6 +89,7 @@ impl<E: Engine> Replica<E> {
         while let Some(block) = store.reader().block(store.head.blocks + 1)? {
             store.apply(&block)?;
         }
+        signed.map_or(Ok(()), |note| store.put_checkpoint(note))?;
         writes.retain(|_| epoch == policy.epoch().number);
         Ok(Replica {
             id,
@@ -128,7 +131,8 @@ impl<E: Engine> Replica<E> {
         self.order.as_ref().map(|order| (order.pbft.view(), order.pbft.primary()))
     }
 
-    /// True while the roster has a key for this replica that it was not given. It then waits for [`Request::Key`].
+    /// True while the roster has a key for this replica that it was not given. It then waits for [`Request::Key`], or
+    /// for the next epoch.
     pub fn lacks_key(&self) -> bool {
         self.policy.epoch().roster.keys().contains_key(&self.id) && self.key().is_none()
     }
@@ -164,8 +168,6 @@ impl<E: Engine> Replica<E> {
         if self.unbegun.is_none() {
             return Ok(());
         }
-        (self.order, self.catch_up) = (None, None);
-        (self.successor, self.signatures) = (None, Signatures::default());
         if self.lacks_key() {
             self.waiting.abandon(out);
             return Ok(());
@@ -251,6 +253,8 @@ impl<E: Engine> Replica<E> {
                 self.repeat_signatures(out);
             }
             self.peers().into_iter().for_each(|to| out.send(to, self.status()));
+            // A write for each checkpoint would cost each block one more sync.
+            self.signatures.unwritten.take().map(|note| out.write(Write::Signed(note)));
         }
         self.accept_signed(out)?;
         self.begin(now, out)?;

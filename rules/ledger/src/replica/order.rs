@@ -37,6 +37,11 @@ impl EpochKeys {
         prefix.truncate(if mutant!(LEDGER_1312_VOTES_NAME_NO_LEDGER) { 1 } else { usize::MAX });
         EpochKeys { own, roster: epoch.roster.clone(), prefix }
     }
+
+    /// A key signs the hash of the bytes, because processors compute SHA-256 much faster than the SHA-512 of Ed25519.
+    fn signed(&self, bytes: &[u8]) -> Vec<u8> {
+        [&self.prefix[..], &Hash::of(&[bytes]).0].concat()
+    }
 }
 
 impl pbft::Keys for EpochKeys {
@@ -45,13 +50,13 @@ impl pbft::Keys for EpochKeys {
     }
 
     fn sign(&self, bytes: &[u8]) -> Signature {
-        Signature(self.own.sign(&[&self.prefix, bytes].concat()))
+        Signature(self.own.sign(&self.signed(bytes)))
     }
 
     fn verify(&self, signer: Signer, bytes: &[u8], signature: &Signature) -> bool {
         let (Signer::Node(NodeId(id)) | Signer::Client(id)) = signer;
         let key = self.roster.keys().get(&NodeId(id));
-        key.is_some_and(|key| key.verifies(&[&self.prefix, bytes].concat(), &signature.0))
+        key.is_some_and(|key| key.verifies(&self.signed(bytes), &signature.0))
     }
 }
 

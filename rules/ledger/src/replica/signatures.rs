@@ -25,6 +25,8 @@ enum Subject {
 pub(super) struct Signatures {
     /// The size of the newest checkpoint that a quorum has signed.
     pub signed: Option<u64>,
+    /// That checkpoint, until the journal has it.
+    pub unwritten: Option<Note>,
     /// For each replica, the text and the signature of its newest notes. They are checked.
     collected: BTreeMap<NodeId, BTreeMap<Subject, (String, Vec<u8>)>>,
     /// The newest note of this replica, and the write that it waits for.
@@ -139,11 +141,8 @@ impl<E: Engine> Replica<E> {
                     "the first {size} entries differ from those of a quorum"
                 )));
             }
-            // After a restart, the engine may have a newer one.
-            if !self.store.reader().checkpoint().is_ok_and(|(_, stored)| stored.size > size) {
-                self.store.put_checkpoint(&note);
-            }
-            self.signatures.signed = Some(size);
+            self.store.put_checkpoint(&note)?;
+            (self.signatures.signed, self.signatures.unwritten) = (Some(size), Some(note));
             self.signatures
                 .collected
                 .values_mut()
@@ -153,7 +152,10 @@ impl<E: Engine> Replica<E> {
         if let Some((Subject::Handover, note)) = self.agreed(Subject::Handover) {
             self.policy.extend(note)?;
             self.unbegun = Some(Vec::new());
-            self.waiting.submitted = None;
+            (self.order, self.catch_up, self.successor, self.waiting.submitted) =
+                (None, None, None, None);
+            self.signatures =
+                Signatures { unwritten: self.signatures.unwritten.take(), ..Signatures::default() };
         }
         Ok(())
     }

@@ -284,3 +284,32 @@ fn a_replica_waits_for_its_new_key() {
     world.pass(500);
     assert_eq!(world.events.last(), Some(&(3, Event::Done { token: 7, index: 0 })));
 }
+
+#[test]
+fn a_replica_without_its_key_comes_back_with_the_next_epoch() {
+    let mut world = World::new(founded("audit", 4), 4, 1);
+    for key in [200, 4] {
+        let roster = roster([(1, 1), (2, 2), (3, 3), (4, key)]);
+        let approval = Operation::Approve { nonce: [key as u8; 16], roster };
+        (0..3).for_each(|it| world.perform(it, 0, approval.clone()));
+        world.pass(1_000);
+        assert_eq!(world.replica(3).lacks_key(), key == 200);
+    }
+    world.cut = Some(2);
+    world.perform(3, 7, append(7, ["entry"]));
+    world.pass(500);
+    assert_eq!(world.events.last(), Some(&(3, Event::Done { token: 7, index: 0 })));
+}
+
+#[test]
+fn a_replica_that_starts_alone_can_prove_its_entries() {
+    let mut world = World::new(founded("audit", 4), 4, 1);
+    world.perform(0, 0, append(0, ["entry"]));
+    world.pass(300);
+    world.cut = Some(1);
+    for _ in 0..10 {
+        world.restart(0, false);
+        world.pass(10);
+        assert_eq!(world.reader(0).proof(0).unwrap().entry, "entry");
+    }
+}

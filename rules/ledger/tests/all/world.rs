@@ -96,7 +96,12 @@ impl World {
     pub fn growth(&self, process: usize, old: u64) -> Result<(Note, Vec<Hash>), Error> {
         let mut reader = self.reader(process);
         let (note, checkpoint) = reader.checkpoint()?.clone();
-        Ok((note, reader.consistency(old, checkpoint.size)?))
+        let newest = self.reader(process).newest()?;
+        let mut faster = Reader::knowing(self.replica(process).published().0, Some(&newest));
+        let proof = reader.consistency(old, checkpoint.size)?;
+        assert_eq!(faster.consistency(old, checkpoint.size)?, proof);
+        assert_eq!(faster.proof(old / 2), reader.proof(old / 2));
+        Ok((note, proof))
     }
 
     pub fn checkpoint(&self, process: usize) -> Option<Checkpoint> {

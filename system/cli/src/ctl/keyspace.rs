@@ -13,7 +13,7 @@ use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::keyspace_print::{HEADING, as_json, fields, print_one, row};
 use super::keyspace_settings::{Settings, check_known};
-use super::ledger::trust::Opened;
+use super::ledger::trust::{Opened, Other};
 use super::output::{Format, Output};
 use super::shards;
 
@@ -198,7 +198,7 @@ pub async fn run(command: Command, global: &Global) -> Result<(), Failure> {
             let mut done = "created".to_owned();
             if kind == Kind::Ledger {
                 // Later commands expect these keys. Without an answer, they take those that they see first.
-                if let Ok(opened) = Opened::named(&client, &name, None, true).await {
+                if let Ok(opened) = Opened::named(&client, &name, None, Other::Accept).await {
                     opened.save();
                     done = format!("created, with the origin {}", opened.policy().origin());
                 }

@@ -22,6 +22,8 @@ struct Attempts {
     made: usize,
     /// An append may have been applied.
     is_unknown: bool,
+    /// An endpoint has taken the request, and has not answered in time.
+    was_silent: bool,
     unproven: Vec<Unproven>,
 }
 
@@ -46,9 +48,8 @@ impl Ledger {
                     .await;
             let response = response.unwrap_or_else(|_| {
                 slot.suspect();
-                Err(Status::unavailable(format!(
-                    "no answer within {patience:?}: see quorate ledger status"
-                )))
+                noted().was_silent = true;
+                Err(Status::unavailable(format!("no answer within {patience:?}")))
             });
             let outcome =
                 response.as_ref().err().map(|it| crate::Error::of_write(it, &slot.name).outcome());
@@ -75,12 +76,16 @@ impl Ledger {
             Ok(answer) => return Ok(answer),
             Err(error) => error,
         };
-        let Attempts { is_unknown, unproven, .. } = std::mem::take(&mut *noted());
+        let Attempts { is_unknown, was_silent, unproven, .. } = std::mem::take(&mut *noted());
         let is_refusal = error.code().is_some() && error.outcome() == Outcome::NotApplied;
         // Two signed checkpoints that do not fit together say more than a response that is malformed.
         match unproven.into_iter().max_by_key(|it| it.offered.is_some()) {
             Some(unproven) if !is_refusal || unproven.offered.is_some() => {
                 Err(Error::Unproven(Box::new(unproven)))
+            }
+            _ if was_silent && !is_refusal => {
+                let message = "the ledger does not answer in time, and may lack a quorum: see quorate ledger status".into();
+                Err(Error::Call(crate::Error::Server { code: Code::Unknown, message }))
             }
             _ if is_unknown && error.outcome() == Outcome::NotApplied => {
                 let message = format!("{error}; an earlier attempt may have been applied");

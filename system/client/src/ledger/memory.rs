@@ -13,7 +13,7 @@ use quorate_wire::native::v1 as pb;
 use super::Unproven;
 
 /// The number of checkpoints that are remembered beside the newest one. Concurrent responses have the same few.
-const RECENT: usize = 32;
+const RECENT: usize = 64;
 
 /// The line between the policy and the checkpoint in the text of [`Trusted`].
 const SEEN: &str = "quorate-ledger v1 seen\n";
@@ -84,7 +84,7 @@ impl Memories {
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     known: Mutex<Known>,
-    /// Held by the call that adds a checkpoint.
+    /// Held by the call that replaces the newest checkpoint.
     pub(super) adding: tokio::sync::Mutex<()>,
 }
 
@@ -93,8 +93,8 @@ pub(super) struct Known {
     pub(super) trusted: Option<Trusted>,
     /// Checkpoints that the newest one contains.
     pub(super) recent: VecDeque<Arc<Signed>>,
-    /// Checkpoints whose signatures are right, each with the newest epoch that was known then.
-    pub(super) checked: VecDeque<(u64, Arc<Signed>)>,
+    /// The last checkpoints whose signatures were right.
+    pub(super) checked: VecDeque<Verified>,
 }
 
 impl Memory {
@@ -127,23 +127,25 @@ impl Memory {
         };
         let seen = base.and_then(|base| base.newest.as_ref());
         let wrong = |why, note: &Note| Unproven::between(why, seen.map(|it| it.note.clone()), note);
-        let (epoch, origin) = (policy.epoch().number, policy.origin());
-        let is_it = |(then, it): &&(u64, Arc<Signed>)| {
-            text.starts_with(it.note.text()) && *then == epoch && it.checkpoint.origin == origin
-        };
-        let cached = self.known().checked.iter().find(is_it).map(|it| it.1.clone());
-        let signed = match cached {
-            Some(signed) => signed,
+        let is_it =
+            |it: &&Verified| text.starts_with(it.signed.note.text()) && it.is_under(&policy);
+        let cached = self.known().checked.iter().find(is_it).cloned();
+        let verified = match cached {
+            Some(verified) => verified,
             None => {
                 let note: Note = text.parse()?;
                 let checkpoint = policy.check(&note).map_err(|why| wrong(why, &note))?;
-                let (signed, checked) =
-                    (Arc::new(Signed { note, checkpoint }), &mut self.known().checked);
+                let signed = Arc::new(Signed { note, checkpoint });
+                let (verified, checked) = (
+                    Verified { policy, signed, comparing: Arc::default() },
+                    &mut self.known().checked,
+                );
                 checked.truncate(RECENT);
-                checked.push_front((epoch, signed.clone()));
-                signed
+                checked.push_front(verified.clone());
+                verified
             }
         };
+        let signed = &verified.signed;
         let offered = &signed.checkpoint;
         if let Some(seen) =
             seen.filter(|it| offered.size < it.checkpoint.size || !self.has(offered))
@@ -151,11 +153,18 @@ impl Memory {
             let checked = offered.check_contains(&seen.checkpoint, &hashes(&consistency)?);
             checked.map_err(|why| wrong(why, &signed.note))?;
         }
-        Ok(Verified { policy, signed })
+        Ok(verified)
+    }
+
+    /// The greatest checkpoint with right signatures, which may be this one.
+    pub(super) fn greatest(&self, least: &Verified) -> Verified {
+        let known = self.known();
+        let all = known.checked.iter().filter(|it| it.is_under(&least.policy)).chain([least]);
+        all.max_by_key(|it| it.signed.checkpoint.size).unwrap_or(least).clone()
     }
 
     /// Adds a checkpoint that is known to be on one history with the newest one.
-    pub(super) fn add(&self, Verified { policy, signed }: Verified) -> Result<(), Error> {
+    pub(super) fn add(&self, Verified { policy, signed, .. }: Verified) -> Result<(), Error> {
         let known = &mut *self.known();
         let trusted = known.trusted.get_or_insert(Trusted { policy: policy.clone(), newest: None });
         if !Arc::ptr_eq(&trusted.policy, &policy) {
@@ -177,10 +186,20 @@ impl Memory {
     }
 }
 
-/// A state that contains what was trusted when its call began.
+/// A checkpoint whose signatures are right.
+#[derive(Clone, Debug)]
 pub(super) struct Verified {
     pub(super) policy: Arc<Policy>,
     pub(super) signed: Arc<Signed>,
+    /// Held by the call that compares it with the newest checkpoint. Other calls with this checkpoint wait for that.
+    pub(super) comparing: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl Verified {
+    fn is_under(&self, policy: &Policy) -> bool {
+        (self.policy.origin(), self.policy.epochs().len())
+            == (policy.origin(), policy.epochs().len())
+    }
 }
 
 pub(super) fn hashes(all: &[Bytes]) -> Result<Vec<Hash>, Unproven> {

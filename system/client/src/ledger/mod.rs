@@ -330,18 +330,31 @@ impl Ledger {
         base: Option<Trusted>,
         (entries, verified): (Entries, Verified),
     ) -> Result<Entries, Error> {
-        let (offered, mut adding) = (&entries.signed, None);
-        if !self.memory.has(&offered.checkpoint) {
-            adding = Some(self.memory.adding.lock().await);
+        let (offered, memory) = (&entries.signed.checkpoint, &self.memory);
+        let newest = || self.trusted().and_then(|it| it.newest);
+        let is_ahead = || newest().is_none_or(|it| it.checkpoint.size < offered.size);
+        let _comparing = verified.comparing.lock().await;
+        if is_ahead() {
+            let _adding = memory.adding.lock().await;
+            match newest() {
+                // The response had this proof.
+                newest if newest == base.and_then(|it| it.newest) => {
+                    self.add(None, &verified).await?
+                }
+                // Then the calls that wait here need not take turns.
+                newest if is_ahead() => self.add(newest, &memory.greatest(&verified)).await?,
+                _ => {}
+            }
         }
-        let newest = self
-            .trusted()
-            .and_then(|it| it.newest)
-            .filter(|_| !self.memory.has(&offered.checkpoint));
-        if let Some(newest) =
-            newest.filter(|it| Some(it) != base.as_ref().and_then(|base| base.newest.as_ref()))
-        {
-            let mut both = [&newest, offered];
+        // A known checkpoint may come with a newer policy.
+        self.add(newest().filter(|_| !memory.has(offered)), &verified).await?;
+        Ok(entries)
+    }
+
+    /// Adds a checkpoint to the memory, if it is on one history with another one.
+    async fn add(&self, other: Option<Arc<Signed>>, verified: &Verified) -> Result<(), Error> {
+        if let Some(other) = other {
+            let mut both = [&other, &verified.signed];
             both.sort_by_key(|signed| signed.checkpoint.size);
             // The response has come, so a failure must not say that nothing was applied.
             self.prove(&both[0].note, both[1]).await.map_err(|error| match error {
@@ -352,8 +365,6 @@ impl Ledger {
                 unproven @ Error::Unproven(_) => unproven,
             })?;
         }
-        self.memory.add(verified).map_err(|why| Error::Unproven(Box::new(why.into())))?;
-        drop(adding);
-        Ok(entries)
+        self.memory.add(verified.clone()).map_err(|why| Error::Unproven(Box::new(why.into())))
     }
 }

@@ -11,7 +11,7 @@ use crate::{Failure, Host};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use quorate_base::{NodeId, Ticket};
-use quorate_ledger::{Error, Event, Founding, Operation, Policy, Reader};
+use quorate_ledger::{Error, Event, Founding, Newest, Operation, Policy, Reader};
 use quorate_node::GroupId;
 use quorate_storage::engine::View;
 use std::collections::BTreeMap;
@@ -41,6 +41,7 @@ pub(crate) fn is_ledger(group: GroupId) -> bool {
 #[non_exhaustive]
 pub struct State {
     pub(crate) view: View,
+    pub(crate) newest: Option<Arc<Newest>>,
     /// The policy up to the present epoch.
     pub policy: Arc<Policy>,
     /// The view of PBFT and its primary, while this member takes part.
@@ -54,7 +55,7 @@ pub struct State {
 impl State {
     /// Reads entries and proofs.
     pub fn reader(&self) -> Reader<'_, View> {
-        Reader::new(&self.view)
+        Reader::knowing(&self.view, self.newest.as_deref())
     }
 }
 

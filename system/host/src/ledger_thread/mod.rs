@@ -82,6 +82,7 @@ impl LedgerThread {
     fn work(&mut self, mut jobs: BTreeMap<GroupId, Vec<Job>>, tends: bool, now: Instant) {
         let mut erased = Vec::new();
         for (group, running) in &mut self.running {
+            let tends = tends || running.wants_keys();
             let mut inputs = if tends { running.tend(&self.member, now) } else { Vec::new() };
             for job in jobs.remove(group).unwrap_or_default() {
                 match job {

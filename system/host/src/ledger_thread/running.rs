@@ -8,7 +8,7 @@ use crate::replica_links::ReplicaLinks;
 use arc_swap::ArcSwap;
 use quorate_base::{Batch, Input, Instant, NodeId, Turn, mutant};
 use quorate_ledger::liar::Liar;
-use quorate_ledger::{Event, Message, Replica, Request, Write};
+use quorate_ledger::{Event, Message, Reader, Replica, Request, Write};
 use quorate_node::GroupId;
 use quorate_storage::Record;
 use quorate_storage::engine::{Generations, LsmEngine};
@@ -23,6 +23,9 @@ const SILENT: Duration = Duration::from_secs(2);
 /// A summary replaces the journal when that has grown by this many bytes, or by the fewer ones at rest.
 const JOURNAL_BYTES: [usize; 2] = [64 << 20, 1 << 20];
 
+const LACKS_KEY: &str =
+    "the data directory lacks the key that the roster has for this member: approve its present one";
+
 type Node = Replica<LsmEngine>;
 
 pub struct Running {
@@ -33,6 +36,8 @@ pub struct Running {
     /// When each replica was last heard, and the size that it has told.
     heard: BTreeMap<NodeId, (Instant, u64)>,
     stopped: Option<String>,
+    /// The newest epoch for which the keys were read.
+    has_keys_of: Option<u64>,
     /// The mark of the published state.
     shown: u64,
     /// The number of the last entry in the journal.
@@ -55,7 +60,14 @@ impl Running {
         generations: Generations,
     ) -> Running {
         let (view, policy) = (node.published().0.clone(), Arc::new(node.policy().clone()));
-        let state = State { view, policy, primary: None, heard: BTreeMap::new(), problem: None };
+        let state = State {
+            view,
+            newest: None,
+            policy,
+            primary: None,
+            heard: BTreeMap::new(),
+            problem: None,
+        };
         let published =
             Published { state: ArcSwap::from_pointee(state), size: watch::Sender::new(None) };
         let dice = || quorate_base::Dice::new(quorate_env::random());
@@ -66,6 +78,7 @@ impl Running {
             clients: BTreeMap::new(),
             heard: BTreeMap::new(),
             stopped: None,
+            has_keys_of: None,
             shown: 0,
             journaled,
             // What an earlier run has written is trimmed at the first rest.
@@ -82,10 +95,17 @@ impl Running {
             Job::Receive(from, bytes) => {
                 let (message, epoch) =
                     (Message::decode(&bytes).ok()?, self.turn.protocol().policy().epoch());
-                if let Message::Status { signed, .. } = message
-                    && epoch.roster.keys().contains_key(&from)
-                {
-                    self.heard.insert(from, (now, signed.unwrap_or(0)));
+                match message {
+                    // A replica that takes no part sends a status too, but nothing of PBFT.
+                    Message::Order { epoch: its, .. }
+                        if its == epoch.number && epoch.roster.keys().contains_key(&from) =>
+                    {
+                        self.heard.entry(from).or_insert((now, 0)).0 = now;
+                    }
+                    Message::Status { signed, .. } => {
+                        self.heard.entry(from).and_modify(|it| it.1 = signed.unwrap_or(0));
+                    }
+                    _ => {}
                 }
                 Input::Received { from, message }
             }
@@ -177,14 +197,16 @@ impl Running {
             );
         }
         self.heard.retain(|_, (at, _)| now.since(*at) < SILENT);
-        let lacks_key =
-            || "the data directory lacks the key that the roster has for this member".to_owned();
         let state = State {
             view: node.published().0.clone(),
+            newest: Reader::new(node.published().0).newest().ok().map(Arc::new),
             policy: if is_known { known } else { Arc::new(node.policy().clone()) },
             primary: node.view().filter(|_| self.stopped.is_none()),
             heard: self.heard.iter().map(|(id, (_, size))| (*id, *size)).collect(),
-            problem: self.stopped.clone().or_else(|| node.lacks_key().then(lacks_key)),
+            problem: self
+                .stopped
+                .clone()
+                .or_else(|| node.lacks_key().then(|| LACKS_KEY.to_owned())),
         };
         let size = state.reader().checkpoint().ok().map(|it| it.1.size);
         self.shown = node.published().1;
@@ -215,8 +237,21 @@ impl Running {
             requests.push(Request::Sync);
         }
         if node.lacks_key() {
-            requests.extend(keys::load(&member.data_dir).into_iter().flatten().map(Request::Key));
+            let (keys, policy) = (keys::load(&member.data_dir).unwrap_or_default(), node.policy());
+            let (epoch, named) =
+                (Some(policy.epoch().number), policy.epoch().roster.keys().get(&member.id));
+            let is_new = std::mem::replace(&mut self.has_keys_of, epoch) != epoch;
+            if is_new && keys.iter().all(|key| Some(key.public()) != named) {
+                tracing::error!(ledger = policy.origin(), "{LACKS_KEY}");
+            }
+            requests.extend(keys.into_iter().map(Request::Key));
         }
         requests.into_iter().map(Input::Request).collect()
+    }
+
+    /// True if a new epoch waits for a key that [`Running::tend`] may find.
+    pub fn wants_keys(&self) -> bool {
+        let node = self.turn.protocol();
+        node.lacks_key() && self.has_keys_of != Some(node.policy().epoch().number)
     }
 }

@@ -1,13 +1,13 @@
 //! Downgrades the cluster to an older build, with etcd's API.
 //!
 //! etcd goes back one minor version, and rewrites its storage for that. Builds of Quorate differ by their *level* (see
-//! `quorate version` and `/version`): a build reads what builds of its level and below have written. A downgrade names a
-//! build as `/version` does, `0.1.0+3`, and lowers what the cluster may write to that build's level. The operator then
-//! restarts the members with that build one by one. The downgrade ends by itself when all of them run it.
+//! `quorate version` and `/version`): a build reads what builds of its level and below have written. A downgrade names
+//! a build as `/version` does, `0.1.0+3`, and lowers what the cluster may write to that build's level. The operator
+//! then restarts the members with that build one by one. The downgrade ends by itself when all of them run it.
 //!
 //! A downgrade is refused with etcd's "invalid downgrade target version" in three cases: it names no build (etcd's own
-//! versions name none), the build is not older than what the cluster may write, or the build cannot read what the cluster
-//! has written already.
+//! versions name none), the build is not older than what the cluster may write, or the build cannot read what the
+//! cluster has written already.
 //!
 //! Builds below [`OLDEST_TARGET`] do not know downgrades, and could not read the log entry that begins one.
 
@@ -86,6 +86,11 @@ async fn validate(service: &Service, version: &str) -> Result<Downgrade, Status>
         .filter(|level| is_allowed(*level, service.host.level_of_builds(), needed_by_state(&view)));
     let Some(level) = allowed else { return Err(errors::invalid_downgrade_target()) };
     view.keyspaces().check_level(level).map_err(|why| errors::refused(&why))?;
+    if (level + 1..=service.host.level_of_builds())
+        .contains(&quorate_store::GroupKind::Ledger.level())
+    {
+        crate::ledger::peers::check_erased(service).await?;
+    }
     if level < RIGHTS_LEVEL && view.auth().elsewhere().next().is_some() {
         return Err(errors::refused(&StoreError::KeyspaceRightsUsed));
     }

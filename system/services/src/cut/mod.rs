@@ -58,7 +58,7 @@ impl Reader {
     pub async fn keyspace(&self, id: u64) -> Result<Keyspace, Status> {
         let catalogue = self.service.linearizable().await?;
         if catalogue.keyspaces().ledgers().any(|ledger| ledger.id == id) {
-            let why = "quorate: this keyspace is a ledger, which only quorate.v1.Ledger reads: to save it, upgrade the program";
+            let why = "quorate: this keyspace is a ledger, which has no keys: use quorate ledger, or a program that knows ledgers";
             return Err(Status::failed_precondition(why));
         }
         let found = catalogue.keyspaces().get(id).cloned();

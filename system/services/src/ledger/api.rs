@@ -207,7 +207,7 @@ fn prove_entries(
     };
     let (state, bytes) = (Some(prove_growth(state, &mut reader, seen, None)?), as_bytes(&hashes));
     let proof = match entries {
-        [entry] => {
+        [entry] if seen.epochs == 0 => {
             let checkpoint = reader.checkpoint().map_err(refused)?.0.clone();
             Proof { entry: entry.clone(), index, hashes, checkpoint }.to_string()
         }

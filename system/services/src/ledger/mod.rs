@@ -90,7 +90,9 @@ async fn find(
     let Some(ledger) = here else {
         return Err(Status::unavailable(match record.filter(|it| !upkeep::is_founded(it)) {
             Some(record) => format!("quorate: ledger {name:?} {}", upkeep::waits(service, record)),
-            None => format!("quorate: this member has no replica of ledger {name:?}"),
+            None => format!(
+                "quorate: this member has no replica of ledger {name:?}: name one that has in --endpoints"
+            ),
         }));
     };
     let usage = record.map(|it| keyspaces.eventual_usage(catalogue.keyspaces(), it.id));

@@ -1,6 +1,6 @@
 //! `quorate.v1.LedgerOperator`: the instructions of an operator to the replica of its own member.
 
-use super::{is_in_roster, perform, refused, with_origin};
+use super::{is_in_roster, peers, perform, refused, with_origin};
 use quorate_host::ledger::{Ledger, keys};
 use quorate_ledger::{Instruction, Note, Operation};
 use quorate_member::audit;
@@ -81,6 +81,11 @@ impl LedgerOperator for OperatorService {
                 )));
             }
             Some(roster) => {
+                let known = state.policy.epoch().roster.keys();
+                for (id, key) in roster.keys().iter().filter(|(id, key)| known.get(id) != Some(key))
+                {
+                    peers::check_key(service, id.0, key).await.map_err(cannot)?;
+                }
                 let nonce = *nonce.first_chunk().expect("it is longer");
                 perform(&ledger, Operation::Approve { nonce, roster }).await?;
             }

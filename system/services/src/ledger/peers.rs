@@ -6,12 +6,18 @@ use quorate_base::NodeId;
 use quorate_host::GroupId;
 use quorate_host::ledger::keys;
 use quorate_ledger::{Operation, PublicKey, Roster};
+use quorate_member::placement;
 use quorate_member::route::Route;
 use quorate_member::service::Service;
 use quorate_store::{LedgerRecord, MAX_LEDGERS};
 
 /// The first bytes of a question. A group follows in that for an operation, and then the entry of an append.
 const MARK: &[u8] = b"\0ledger";
+/// The questions for the newest key: of a founder, and of any member. And that for the origin of any ledger that it
+/// keeps.
+const FOUNDER: &[u8] = b"f";
+const KEY: &[u8] = b"k";
+const KEPT: &[u8] = b"o";
 /// The first byte of a response without an error.
 const FINE: &str = "+";
 
@@ -23,7 +29,13 @@ pub async fn respond(service: &Service, request: &Bytes) -> Option<Bytes> {
 
 async fn reply(service: &Service, question: Bytes) -> Result<String, String> {
     let Some((group, entry)) = question.split_first_chunk() else {
-        if service.host.ledgers().len() >= MAX_LEDGERS {
+        let ledgers = service.host.ledgers();
+        if question == KEPT {
+            return Ok(ledgers
+                .first()
+                .map(|it| it.state().policy.origin().to_owned())
+                .unwrap_or_default());
+        } else if question == FOUNDER && ledgers.len() >= MAX_LEDGERS {
             return Err(format!("it keeps {MAX_LEDGERS} ledgers, which is the limit: erase one"));
         }
         let data_dir = service.host.data_dir().to_owned();
@@ -56,16 +68,53 @@ async fn ask(service: &Service, member: u64, question: Vec<u8>) -> Result<String
                 .ok_or_else(|| text.chars().skip(1).take(300).collect())
         })
     };
-    reply.map_err(|why| {
-        let named = service.host.members().into_iter().find(|it| it.id.0 == member);
-        format!("member {}: {why}", named.map_or_else(|| format!("{member:x}"), |it| it.name))
-    })
+    reply.map_err(|why| format!("member {}: {why}", name_of(service, member)))
+}
+
+fn name_of(service: &Service, member: u64) -> String {
+    let named = service.host.members().into_iter().find(|it| it.id.0 == member);
+    named.map_or_else(|| format!("{member:x}"), |it| it.name)
+}
+
+/// Refuses a new key that no running member has as its newest one: its replica would count as failed from the start.
+pub(super) async fn check_key(
+    service: &Service,
+    member: u64,
+    key: &PublicKey,
+) -> Result<(), String> {
+    let name = key.name();
+    if !placement::connected(service).contains(&member) {
+        return Err(format!(
+            "{name} is no running member of this cluster: see quorate member list"
+        ));
+    }
+    match ask(service, member, KEY.into()).await? == key.to_string() {
+        true => Ok(()),
+        false => Err(format!(
+            "{key} is not the newest key of its member: quorate ledger key prints that one"
+        )),
+    }
+}
+
+/// Refuses a downgrade while a running member keeps a ledger, which an older build would discard.
+pub async fn check_erased(service: &Service) -> Result<(), tonic::Status> {
+    for member in placement::connected(service) {
+        if let Some(origin) =
+            ask(service, member, KEPT.into()).await.ok().filter(|it| !it.is_empty())
+        {
+            return Err(tonic::Status::failed_precondition(format!(
+                "quorate: member {} keeps the ledger {origin:.200}: erase it first (quorate ledger erase)",
+                name_of(service, member)
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// The roster with the newest keys of these members.
 pub(super) async fn roster_of(service: &Service, members: &[u64]) -> Result<Roster, String> {
     let key = async |member: u64| {
-        let key = ask(service, member, Vec::new()).await?.parse::<PublicKey>();
+        let key = ask(service, member, FOUNDER.into()).await?.parse::<PublicKey>();
         Ok::<_, String>((NodeId(member), key.map_err(|error| error.to_string())?))
     };
     let keys = futures_util::future::try_join_all(members.iter().copied().map(key)).await?;

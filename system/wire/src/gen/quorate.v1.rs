@@ -2214,23 +2214,23 @@ pub struct KeyspaceSettings {
     /// Most requests that each member takes in a second.
     #[prost(uint64, tag = "6")]
     pub max_requests: u64,
-    /// How many replicas must have a write on disk before it is acknowledged, at most all of them. 0 means a majority. Only an EVENTUAL keyspace has this
-    /// setting.
+    /// How many replicas must have a write on disk before it is acknowledged, at most all of them. 0 means a majority.
+    /// Only an EVENTUAL keyspace has this setting.
     #[prost(uint32, tag = "7")]
     pub write: u32,
-    /// How many replicas a read compares, at most all of them. 0 means a majority. A read sees the newest acknowledged write if "write" and "read" together
-    /// exceed the number of replicas. Only an EVENTUAL keyspace has this setting.
+    /// How many replicas a read compares, at most all of them. 0 means a majority. A read sees the newest acknowledged
+    /// write if "write" and "read" together exceed the number of replicas. Only an EVENTUAL keyspace has this setting.
     #[prost(uint32, tag = "8")]
     pub read: u32,
     /// What becomes of concurrent puts to one key. Only an EVENTUAL keyspace has this setting, and it cannot be altered.
     #[prost(enumeration = "Conflicts", tag = "9")]
     pub conflicts: i32,
-    /// How many further members keep the keyspace without a vote. They answer local and sequential reads from their own state, and no write waits for them.
-    /// Only a STRONG keyspace has this setting.
+    /// How many further members keep the keyspace without a vote. They answer local and sequential reads from their own
+    /// state, and no write waits for them. Only a STRONG keyspace has this setting.
     #[prost(uint32, tag = "10")]
     pub read_replicas: u32,
-    /// Over how many Raft groups the keys are spread, at most 64. A keyspace that was created with 0 is one group, and cannot get shards. The limits hold for
-    /// each shard. Only a STRONG keyspace without read replicas has this setting.
+    /// Over how many Raft groups the keys are spread, at most 64. A keyspace that was created with 0 is one group, and
+    /// cannot get shards. The limits hold for each shard. Only a STRONG keyspace without read replicas has this setting.
     #[prost(uint32, tag = "11")]
     pub shards: u32,
 }
@@ -2339,7 +2339,8 @@ pub struct KeyspaceReplica {
     /// Why it keeps the keyspace, in words for an operator.
     #[prost(string, tag = "5")]
     pub why: ::prost::alloc::string::String,
-    /// The partitions of an EVENTUAL keyspace whose keys the member has, from 0 to 255. A member of a STRONG keyspace has all keys.
+    /// The partitions of an EVENTUAL keyspace whose keys the member has, from 0 to 255. A member of a STRONG keyspace has
+    /// all keys.
     #[prost(uint32, repeated, tag = "6")]
     pub partitions: ::prost::alloc::vec::Vec<u32>,
     /// True for a member that does not vote. The call MemberList of etcd's API has its addresses.
@@ -2373,11 +2374,12 @@ pub struct KeyspaceInfo {
     /// Bytes of keys and values, old versions included, if the answering member keeps the keyspace.
     #[prost(uint64, optional, tag = "8")]
     pub bytes: ::core::option::Option<u64>,
-    /// If there are fewer members than replicas, a sentence about that for an operator. For a deleted ledger, a sentence about its data.
+    /// If there are fewer members than replicas, a sentence about that for an operator. For a deleted ledger, a sentence
+    /// about its data.
     #[prost(string, tag = "9")]
     pub shortage: ::prost::alloc::string::String,
-    /// The permissions of roles in this keyspace. Users without the role root see only those of their own roles. Only the answers
-    /// to Describe and List have them.
+    /// The permissions of roles in this keyspace. Users without the role root see only those of their own roles. Only the
+    /// answers to Describe and List have them.
     #[prost(message, repeated, tag = "10")]
     pub permissions: ::prost::alloc::vec::Vec<KeyspacePermission>,
     /// The shards of a keyspace that has some. "replicas" then has the members that keep any of them.
@@ -2402,7 +2404,8 @@ pub struct Sharding {
     /// How many keys it has not passed yet.
     #[prost(uint64, tag = "5")]
     pub waiting_keys: u64,
-    /// The tags that stay in their former shards as long as they have a guard, or a key with a lease. Only users with the role root see them.
+    /// The tags that stay in their former shards as long as they have a guard, or a key with a lease. Only users with the
+    /// role root see them.
     #[prost(bytes = "bytes", repeated, tag = "6")]
     pub pinned_tags: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
@@ -2466,11 +2469,12 @@ pub enum KeyspaceKind {
     Unspecified = 0,
     /// Linearizable, with etcd's semantics.
     Strong = 1,
-    /// Every replica takes writes, also while it cannot reach the others, and all replicas converge. quorate.v1.Data and clients of Redis reach such a
-    /// keyspace, and etcd's API does not.
+    /// Every replica takes writes, also while it cannot reach the others, and all replicas converge. quorate.v1.Data and
+    /// clients of Redis reach such a keyspace, and etcd's API does not.
     Eventual = 2,
-    /// Every replica has all keys and takes writes. Nobody sees a write before the writes that it depends on. It has the values and the clients of an
-    /// EVENTUAL keyspace, without serial keys. Of the settings of an EVENTUAL keyspace it lacks "read", and a "write" of 0 means one replica.
+    /// Every replica has all keys and takes writes. Nobody sees a write before the writes that it depends on. It has the
+    /// values and the clients of an EVENTUAL keyspace, without serial keys. Of the settings of an EVENTUAL keyspace it
+    /// lacks "read", and a "write" of 0 means one replica.
     Causal = 3,
 }
 impl KeyspaceKind {
@@ -2553,9 +2557,10 @@ pub mod keyspace_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called "default".
-    /// For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the shard with that number.
-    /// While authentication is on, only users with the role root create, change and delete keyspaces.
+    /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called
+    /// "default". For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the
+    /// shard with that number. While authentication is on, only users with the role root create, change and delete
+    /// keyspaces.
     #[derive(Debug, Clone)]
     pub struct KeyspaceClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -2699,8 +2704,8 @@ pub mod keyspace_client {
                 .insert(GrpcMethod::new("quorate.v1.Keyspace", "Delete"));
             self.inner.unary(req, path, codec).await
         }
-        /// Describes one keyspace. While authentication is on, users without a permission in it get the same answer as for an unknown
-        /// name.
+        /// Describes one keyspace. While authentication is on, users without a permission in it get the same answer as for an
+        /// unknown name.
         pub async fn describe(
             &mut self,
             request: impl tonic::IntoRequest<super::KeyspaceDescribeRequest>,
@@ -2747,8 +2752,9 @@ pub mod keyspace_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Keyspace", "List"));
             self.inner.unary(req, path, codec).await
         }
-        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
-        /// The answer arrives when they are equal, except for what was written meanwhile.
+        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by
+        /// themselves every minute, and after an interruption. The answer arrives when they are equal, except for what was
+        /// written meanwhile.
         pub async fn sync(
             &mut self,
             request: impl tonic::IntoRequest<super::KeyspaceSyncRequest>,
@@ -2809,8 +2815,8 @@ pub mod keyspace_server {
             tonic::Response<super::KeyspaceResponse>,
             tonic::Status,
         >;
-        /// Describes one keyspace. While authentication is on, users without a permission in it get the same answer as for an unknown
-        /// name.
+        /// Describes one keyspace. While authentication is on, users without a permission in it get the same answer as for an
+        /// unknown name.
         async fn describe(
             &self,
             request: tonic::Request<super::KeyspaceDescribeRequest>,
@@ -2826,8 +2832,9 @@ pub mod keyspace_server {
             tonic::Response<super::KeyspaceListResponse>,
             tonic::Status,
         >;
-        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by themselves every minute, and after an interruption.
-        /// The answer arrives when they are equal, except for what was written meanwhile.
+        /// Compares all replicas of an EVENTUAL or a CAUSAL keyspace, and repairs those that lack something. They do so by
+        /// themselves every minute, and after an interruption. The answer arrives when they are equal, except for what was
+        /// written meanwhile.
         async fn sync(
             &self,
             request: tonic::Request<super::KeyspaceSyncRequest>,
@@ -2836,9 +2843,10 @@ pub mod keyspace_server {
             tonic::Status,
         >;
     }
-    /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called "default".
-    /// For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the shard with that number.
-    /// While authentication is on, only users with the role root create, change and delete keyspaces.
+    /// Keyspaces. Calls of etcd's API concern the keyspace in the metadata "quorate-keyspace: NAME", or the one called
+    /// "default". For a sharded keyspace, "NAME{TAG}" reaches the shard of the keys that begin with {TAG}, and "NAME#3" the
+    /// shard with that number. While authentication is on, only users with the role root create, change and delete
+    /// keyspaces.
     #[derive(Debug)]
     pub struct KeyspaceServer<T> {
         inner: Arc<T>,
@@ -11446,8 +11454,8 @@ pub struct LedgerAppendRequest {
     /// The entries. Each has at most 65,535 bytes. Together they have at most 256 KiB, with 4 bytes more for each.
     #[prost(bytes = "bytes", repeated, tag = "1")]
     pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// Any text that the caller keeps when it repeats the call. An append with the same id and the same entries as an earlier one gets the earlier index.
-    /// Without an id, each call appends.
+    /// Any text that the caller keeps when it repeats the call. An append with the same id and the same entries as an
+    /// earlier one gets the earlier index. Without an id, each call appends.
     #[prost(string, tag = "2")]
     pub id: ::prost::alloc::string::String,
     /// What the caller has verified.
@@ -11460,13 +11468,15 @@ pub struct LedgerGetRequest {
     /// The index of the first one. A ledger begins with 0.
     #[prost(uint64, tag = "1")]
     pub index: u64,
-    /// The most entries of a response. 0 means 1 for Get, and as many as fit for Follow. A response ends after 4,096 entries or 1 MiB.
+    /// The most entries of a response. 0 means 1 for Get, and as many as fit for Follow. A response ends after 4,096
+    /// entries or 1 MiB.
     #[prost(uint32, tag = "2")]
     pub count: u32,
     /// What the caller has verified.
     #[prost(message, optional, tag = "3")]
     pub seen: ::core::option::Option<LedgerSeen>,
-    /// How long Get waits for the first entry, at most 60,000. It then answers without entries. With 0, a missing entry is the error OUT_OF_RANGE.
+    /// How long Get waits for the first entry, at most 60,000. It then answers without entries. With 0, a missing entry is
+    /// the error OUT_OF_RANGE.
     #[prost(uint32, tag = "4")]
     pub wait_ms: u32,
 }
@@ -11479,14 +11489,14 @@ pub struct LedgerEntries {
     /// The entries. The response to an append leaves them out.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub entries: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
-    /// The roots of the greatest subtrees that have none of the entries. Each subtree lists those in its halves, and then the half that has no entry.
-    /// For one entry that is the inclusion proof of RFC 6962.
+    /// The roots of the greatest subtrees that have none of the entries. Each subtree lists those in its halves, and then
+    /// the half that has no entry. For one entry that is the inclusion proof of RFC 6962.
     #[prost(bytes = "bytes", repeated, tag = "3")]
     pub hashes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
     /// The checkpoint.
     #[prost(message, optional, tag = "4")]
     pub state: ::core::option::Option<LedgerState>,
-    /// For one entry: all of this as a file in the format tlog-proof, which has the entry in its line "extra".
+    /// For one entry, unless the request has the epochs of a policy: all of this as a file in the format tlog-proof, which has the entry in its line "extra".
     #[prost(string, tag = "5")]
     pub proof: ::prost::alloc::string::String,
 }
@@ -11613,7 +11623,8 @@ pub struct LedgerInstruction {
     /// The member.
     #[prost(uint64, tag = "1")]
     pub member: u64,
-    /// The instruction, as a note that the newest key in the data directory of that member has signed. `quorate ledger approve` and `erase` make one.
+    /// The instruction, as a note that the newest key in the data directory of that member has signed.
+    /// `quorate ledger approve` and `erase` make one.
     #[prost(string, tag = "2")]
     pub note: ::prost::alloc::string::String,
 }
@@ -11631,9 +11642,10 @@ pub mod ledger_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
-    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata "quorate-keyspace" has its name or its origin.
-    /// Believe a response only after checking its checkpoint with the policy, and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have
-    /// the formats of https://c2sp.org. While authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
+    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata
+    /// "quorate-keyspace" has its name or its origin. Believe a response only after checking its checkpoint with the policy,
+    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of https://c2sp.org. While
+    /// authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
     #[derive(Debug, Clone)]
     pub struct LedgerClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -11741,7 +11753,8 @@ pub mod ledger_client {
             req.extensions_mut().insert(GrpcMethod::new("quorate.v1.Ledger", "Get"));
             self.inner.unary(req, path, codec).await
         }
-        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that of the one before it.
+        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that
+        /// of the one before it.
         pub async fn follow(
             &mut self,
             request: impl tonic::IntoRequest<super::LedgerGetRequest>,
@@ -11857,7 +11870,8 @@ pub mod ledger_server {
             >
             + std::marker::Send
             + 'static;
-        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that of the one before it.
+        /// Returns all entries from an index on, and then each new one. The state of each response is proven to contain that
+        /// of the one before it.
         async fn follow(
             &self,
             request: tonic::Request<super::LedgerGetRequest>,
@@ -11881,9 +11895,10 @@ pub mod ledger_server {
             tonic::Status,
         >;
     }
-    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata "quorate-keyspace" has its name or its origin.
-    /// Believe a response only after checking its checkpoint with the policy, and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have
-    /// the formats of https://c2sp.org. While authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
+    /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata
+    /// "quorate-keyspace" has its name or its origin. Believe a response only after checking its checkpoint with the policy,
+    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of https://c2sp.org. While
+    /// authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
     #[derive(Debug)]
     pub struct LedgerServer<T> {
         inner: Arc<T>,

@@ -23,6 +23,7 @@ use crate::ctl::stream::print::text;
 #[derive(Debug, Args)]
 #[command(
     after_help = "An entry has at most 65,535 bytes. The entries of one command line get consecutive indices.
+An id is recognised only with exactly the same entries. With --lines and --id, lines wait until 256 KiB or the end of the input.
 
 Examples:
   quorate ledger append --keyspace audit 'paid invoice 7' --proof proof.txt
@@ -50,7 +51,8 @@ pub struct Append {
 /// Print entries
 #[derive(Debug, Args)]
 #[command(
-    after_help = "One entry is printed as it is. Several are printed one in each line, after their indices.
+    after_help = "One entry is printed as it is, with a newline after it. Several are printed one in each line, after their indices.
+-w json has the exact bytes.
 
 Examples:
   quorate ledger get 0 --keyspace audit --proof proof.txt
@@ -59,7 +61,7 @@ Examples:
 pub struct Get {
     /// The index; the first entry has 0
     index: u64,
-    /// Print at most so many entries
+    /// Read at most so many entries; --writer prints only some of them
     #[arg(long, conflicts_with = "proof", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
     /// Save the proof of the entry

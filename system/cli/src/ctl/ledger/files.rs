@@ -55,6 +55,22 @@ pub fn write(path: &Path, content: impl AsRef<[u8]>) -> Result<(), Failure> {
     written.map_err(|error| Failure::new(IO, format!("cannot write {}: {error}", path.display())))
 }
 
+/// Replaces a file so that readers see it whole, and creates its directory. A sync for each tile would take minutes.
+pub fn write_unsynced(path: &Path, content: &[u8]) -> std::io::Result<()> {
+    let draft = path.with_extension("new");
+    path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    std::fs::write(&draft, content).and_then(|()| std::fs::rename(draft, path))
+}
+
+/// Syncs the file system that has this file.
+pub fn sync_all_beside(_file: &std::fs::File) -> std::io::Result<()> {
+    #[cfg(target_os = "linux")]
+    rustix::fs::syncfs(_file)?;
+    #[cfg(not(target_os = "linux"))]
+    rustix::fs::sync();
+    Ok(())
+}
+
 /// Verifies all files of an export. `take` gets each entry.
 pub fn check_export(
     directory: &Path,

@@ -16,7 +16,7 @@ use quorate_client::ledger::Error;
 use super::failure::{ERROR, Failure};
 use super::global::Global;
 use super::output::Output;
-use trust::Opened;
+use trust::{Opened, Other};
 
 /// Appends to ledgers, and proves what they have
 #[derive(Debug, Args)]
@@ -74,7 +74,12 @@ pub async fn run(Arguments { policy, command }: Arguments, global: &Global) -> R
         Command::Key(arguments) => operate::key(&arguments, &mut output)?,
         Command::Status => operate::status(global, &mut output).await?,
         command => {
-            let opened = Opened::new(global, policy, matches!(command, Command::Trust)).await?;
+            let other = match command {
+                Command::Trust => Other::Accept,
+                Command::Policy => Other::Warn,
+                _ => Other::Refuse,
+            };
+            let opened = Opened::new(global, policy, other).await?;
             let result = online(command, &opened, &mut output).await;
             opened.save();
             result?;

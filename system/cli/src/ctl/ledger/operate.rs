@@ -168,6 +168,13 @@ impl Approve {
                     "the roster has no replica {name:?}: it has {names}"
                 )));
             }
+            let named = Vec::from_iter(all.values().filter(|key| is_it(key)).map(PublicKey::name));
+            if named.len() > 1 {
+                return Err(Failure::arguments(format!(
+                    "{name:?} names {}: remove one by its id",
+                    named.join(" and ")
+                )));
+            }
             all.retain(|_, key| !is_it(key));
         }
         for key in &self.add {
@@ -210,9 +217,9 @@ pub async fn approve(
     }
     let (epoch, is_done) =
         (opened.policy().epoch().number, opened.policy().epoch().roster == roster);
-    let names =
-        Vec::from_iter(roster.keys().values().filter_map(|key| key.name().split('@').next()))
-            .join(" ");
+    let mut names = Vec::from_iter(roster.keys().values().map(PublicKey::name));
+    names.sort_unstable();
+    let names = names.join(" ");
     let words = match is_done {
         true => format!("epoch {epoch} has the roster {names}"),
         false => format!("{votes} replicas approve the roster {names}, and {quorum} must"),
@@ -227,10 +234,18 @@ pub async fn erase(
     output: &mut Output,
 ) -> Result<(), Failure> {
     let operators = operators(data_dir)?;
-    opened.ledger.local_checkpoint().await?;
-    let policy = opened.policy();
     for operator in &operators {
-        instruct(opened, &policy, operator, None).await?;
+        // The endpoint may have no replica any more, so the newest epoch is only fetched if it is needed.
+        if let Err(refusal) = instruct(opened, &opened.policy(), operator, None).await {
+            let epoch = opened.policy().epoch().number;
+            if opened.ledger.local_checkpoint().await.is_err()
+                || opened.policy().epoch().number == epoch
+            {
+                return Err(refusal);
+            }
+            instruct(opened, &opened.policy(), operator, None).await?;
+        }
+        let policy = opened.policy();
         let (name, origin) = (operator.1.public().name(), policy.origin());
         print(
             output,

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_client::ledger::{Error, Note, Signed};
+use quorate_client::ledger::{Error, Note, Signed, Trusted};
 use quorate_ledger::tiles::{Builder, Tile};
 use serde_json::json;
 use tokio::io::AsyncWriteExt as _;
@@ -104,6 +104,15 @@ fn older(path: &Path, opened: &Opened) -> Result<(Note, quorate_ledger::Checkpoi
             path.display(),
             checkpoint.origin,
             policy.origin()
+        );
+        return Err(Failure::new(ERROR, why));
+    } else if let Some(saved) =
+        Some(policy.epochs()[0].start.size).filter(|it| *it < checkpoint.size)
+    {
+        let why = format!(
+            "{} has {} entries, and the restored backup had only {saved}",
+            path.display(),
+            checkpoint.size
         );
         return Err(Failure::new(ERROR, why));
     }
@@ -205,8 +214,19 @@ pub async fn export(
     lock.try_lock().map_err(|_| {
         Failure::new(IO, format!("another export writes into {}", directory.display()))
     })?;
-    let mut builder = Builder::default();
-    if directory.join("checkpoint").exists() {
+    let (mut builder, origin) = (Builder::default(), &newest.checkpoint.origin);
+    let is_own = |it: Trusted| it.policy.origin() == origin;
+    if directory.join("policy").exists()
+        && !files::read_policy(&directory.join("policy")).is_ok_and(is_own)
+    {
+        let why = format!(
+            "{}/policy is not that of {origin}: export into a new directory",
+            directory.display()
+        );
+        return Err(Failure::new(ERROR, why));
+    }
+    let is_renewed = directory.join("checkpoint").exists();
+    if is_renewed {
         let (note, old) = older(directory, opened)?;
         opened.ledger.prove(&note, &newest).await?;
         builder =
@@ -219,10 +239,7 @@ pub async fn export(
                 })?;
     }
     let write = |(tile, bytes): (Tile, Vec<u8>)| {
-        let path = directory.join(tile.to_string());
-        std::fs::create_dir_all(path.parent().expect("a tile is in a directory"))
-            .map_err(cannot)?;
-        files::write(&path, bytes)
+        files::write_unsynced(&directory.join(tile.to_string()), &bytes).map_err(cannot)
     };
     // The partial tiles of the earlier export that may have full successors now.
     let replaced =
@@ -238,9 +255,13 @@ pub async fn export(
     }
     builder.check(&newest.checkpoint)?;
     builder.partial().try_for_each(write)?;
+    files::sync_all_beside(&lock).map_err(cannot)?;
     let note = source.witnesses.cosign(&opened.ledger, &newest).await?;
     files::write(&directory.join("policy"), opened.policy().to_string())?;
-    files::write(&directory.join("checkpoint"), note.to_string())?;
+    // The same checkpoint keeps its cosignatures.
+    if !is_renewed || size > old || note != newest.note {
+        files::write(&directory.join("checkpoint"), note.to_string())?;
+    }
     for partial in replaced.iter().filter_map(|path| path.parent()) {
         if partial.with_extension("").is_file() {
             std::fs::remove_dir_all(partial).map_err(cannot)?;

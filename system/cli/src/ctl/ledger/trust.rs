@@ -15,6 +15,17 @@ use crate::ctl::global::Global;
 pub struct Opened {
     pub client: Client,
     pub ledger: Ledger,
+    /// False for a ledger that [`Other::Warn`] has let pass.
+    is_trusted: bool,
+}
+
+/// What a command does with a ledger whose name other origins had before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Other {
+    Refuse,
+    /// Uses it, and does not remember it.
+    Warn,
+    Accept,
 }
 
 /// The file of an origin, or the directory of a name; `None` without a home, or for a text that is neither.
@@ -27,7 +38,14 @@ fn place_of(name: &str) -> Option<PathBuf> {
 }
 
 fn remembered(origin: &str) -> Result<Option<Trusted>, Failure> {
-    place_of(origin).filter(|path| path.is_file()).map(|path| files::read_policy(&path)).transpose()
+    let read = place_of(origin).filter(|path| path.is_file()).map(|path| files::read_policy(&path));
+    read.transpose().map_err(|mut failure| {
+        failure
+            .message
+            .iter_mut()
+            .for_each(|it| it.push_str("; delete the file to forget this ledger"));
+        failure
+    })
 }
 
 /// The origins that are remembered under a name.
@@ -43,23 +61,24 @@ impl Opened {
     pub async fn new(
         global: &Global,
         policy: Option<&Path>,
-        accepts_any: bool,
+        other: Other,
     ) -> Result<Opened, Failure> {
         let pinned = policy.map(files::read_policy).transpose()?;
         let name = global.keyspace()?.or(pinned.as_ref().map(|it| it.policy.origin()));
         let name =
             name.ok_or_else(|| Failure::arguments("name the ledger with --keyspace"))?.to_owned();
-        Opened::named(&global.client_of_cluster()?, &name, pinned, accepts_any).await
+        Opened::named(&global.client_of_cluster()?, &name, pinned, other).await
     }
 
-    /// With `accepts_any`, the ledger may have another origin than those that had its name before.
+    /// The ledger with this name or origin.
     pub async fn named(
         client: &Client,
         name: &str,
         pinned: Option<Trusted>,
-        accepts_any: bool,
+        other: Other,
     ) -> Result<Opened, Failure> {
         let (ledger, client, known) = (client.ledger(name)?, client.keyspace(name)?, origins(name));
+        let accepts_any = other != Other::Refuse;
         let origin = match (&pinned, &known[..]) {
             (Some(pinned), _) => pinned.policy.origin().to_owned(),
             (None, []) => name.to_owned(),
@@ -70,6 +89,21 @@ impl Opened {
                 if accepts_any || known.contains(&told) { told } else { first.clone() }
             }
         };
+        let is_trusted =
+            other != Other::Warn || pinned.is_some() || known.is_empty() || known.contains(&origin);
+        if !is_trusted {
+            eprintln!(
+                "Warning: {name} is {origin} now, and was {}: check its keys, and run quorate ledger trust",
+                known[0]
+            );
+        }
+        for later in known.iter().filter(|it| **it != origin) {
+            if remembered(later)?.is_some_and(|it| it.policy.had_origin(&origin)) {
+                eprintln!(
+                    "Warning: {origin} was restored as {later}, so the name {name} has two histories"
+                );
+            }
+        }
         let trusted = match (remembered(&origin)?, pinned) {
             (Some(mut stored), Some(pinned)) => {
                 Arc::make_mut(&mut stored.policy).follow(&pinned.policy).map(|()| Some(stored))?
@@ -87,7 +121,7 @@ impl Opened {
                 }
             }
         }
-        Ok(Opened { client, ledger })
+        Ok(Opened { client, ledger, is_trusted })
     }
 
     pub fn policy(&self) -> Arc<Policy> {
@@ -99,7 +133,11 @@ impl Opened {
         let progress = |it: &Trusted| {
             (it.newest.as_ref().map(|it| it.checkpoint.size), it.policy.epochs().len())
         };
-        let Some(trusted) = self.ledger.trusted().filter(|it| it.newest.is_some()) else { return };
+        let Some(trusted) =
+            self.ledger.trusted().filter(|it| self.is_trusted && it.newest.is_some())
+        else {
+            return;
+        };
         let Some(path) = place_of(trusted.policy.origin()) else { return };
         let store = || {
             let directory = path.parent().expect("an origin has two parts");

@@ -45,8 +45,8 @@ pub fn run(arguments: &Verify, policy: Option<&Path>, output: &mut Output) -> Re
     };
     let mut policy = Policy::clone(&files::read_policy(policy.ok_or_else(missing)?)?.policy);
     // An export has the later epochs, which prove themselves.
-    if let Ok(later) = files::read_policy(&arguments.path.join("policy")) {
-        policy.follow(&later.policy)?;
+    if let Some(later) = Some(arguments.path.join("policy")).filter(|it| it.exists()) {
+        policy.follow(&files::read_policy(&later)?.policy)?;
     }
     let (note, Checkpoint { origin, size, .. }, words, mut json) = arguments.check(&policy)?;
     if let Some(key) = arguments.witness_key.iter().find(|key| !note.is_signed_by(key)) {

@@ -2,7 +2,9 @@
 
 use clap::Args;
 use quorate_client::Client;
-use quorate_client::native::{MemberPlace, PlacementListRequest, PlacementSetRequest};
+use quorate_client::native::{
+    KeyspaceListRequest, MemberPlace, PlacementListRequest, PlacementSetRequest,
+};
 use serde_json::json;
 use std::time::{Duration, Instant};
 
@@ -86,7 +88,17 @@ pub async fn drain(arguments: &Drain, global: &Global) -> Result<(), Failure> {
         return print(&mut output, &place, &done);
     }
     let (place, moved) = until_empty(&client, place).await?;
-    let done = format!("moved {}: member {} keeps none of them", keyspaces(moved), name(&place));
+    let mut done =
+        format!("moved {}: member {} keeps none of them", keyspaces(moved), name(&place));
+    let all = client.keyspace_list(KeyspaceListRequest {}).await.unwrap_or_default().keyspaces;
+    for ledger in
+        all.iter().filter(|it| it.is_ledger() && it.replicas.iter().any(|it| it.member == member))
+    {
+        done += &format!(
+            "\nIt is still a replica of the ledger {}: replace it with quorate ledger approve",
+            ledger.name
+        );
+    }
     print(&mut output, &place, &done)
 }
 

@@ -9,7 +9,7 @@ use quorate_ledger::backup::{last_record, record};
 use super::partial::Partial;
 use super::save::NotCopied;
 use crate::ctl::failure::Failure;
-use crate::ctl::ledger::trust::Opened;
+use crate::ctl::ledger::trust::{Opened, Other};
 
 pub async fn copy(
     client: &Client,
@@ -17,7 +17,7 @@ pub async fn copy(
     partial: &mut Partial,
 ) -> Result<(), NotCopied> {
     let mut copy = async || {
-        let opened = Opened::named(client, &keyspace.name, None, false).await?;
+        let opened = Opened::named(client, &keyspace.name, None, Other::Warn).await?;
         let newest = opened.ledger.checkpoint().await?;
         let (mut writer, mut index, size) = (EventualWriter::default(), 0, newest.checkpoint.size);
         let mut append = |bytes: &[u8]| partial.append(bytes, 0).map_err(Failure::arguments);

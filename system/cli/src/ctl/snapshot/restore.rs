@@ -163,7 +163,7 @@ fn tell(
                 format!("Keyspace {name}: {keys} keys, causal, on {members}")
             }
             Some((_, entries)) if info.is_some_and(KeyspaceInfo::is_ledger) => {
-                format!("Keyspace {name}: {entries} entries, ledger, on {members}; it gets a new origin when 4 or more members run")
+                format!("Keyspace {name}: {entries} entries, ledger, stored on {members}; it gets new replicas and a new origin when 4 or more members run")
             }
             Some((0, keys)) => format!("Keyspace {name}: {keys} keys, eventual, on {members}"),
             Some((revision, keys)) => {
