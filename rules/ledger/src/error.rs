@@ -17,14 +17,18 @@ pub enum Error {
     /// A checkpoint was not shown to contain one that was seen before.
     #[allow(missing_docs)]
     Forked { seen: u64, offered: u64 },
-    /// The data of this replica cannot be read, or differs from that of a quorum.
+    /// The data of this replica is incomplete, or differs from that of a quorum.
     Damaged(String),
+    /// The storage has failed. After a restart, the replica goes on from what was durable.
+    Storage(String),
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::Invalid(text) | Error::Unavailable(text) => f.write_str(text),
+            Error::Invalid(text) | Error::Unavailable(text) | Error::Storage(text) => {
+                f.write_str(text)
+            }
             Error::Shorter { seen, offered } => write!(
                 f,
                 "the ledger shows {offered} entries, and had {seen} before: the replica is behind, or was rolled back"
@@ -43,7 +47,7 @@ impl std::error::Error for Error {}
 
 impl From<EngineError> for Error {
     fn from(error: EngineError) -> Error {
-        Error::Damaged(error.to_string())
+        Error::Storage(error.to_string())
     }
 }
 

@@ -9,13 +9,14 @@ use crate::ledger::{Job, Ledger, group_of, keys};
 use crate::replica_links::ReplicaLinks;
 use crate::replicas::{Journals, locked};
 use quorate_base::{Input, Instant, mutant};
-use quorate_ledger::{Founding, Policy, Replica, Write};
+use quorate_ledger::{Error, Founding, Policy, Replica, Write};
 use quorate_node::GroupId;
 use quorate_storage::DataDir;
 use quorate_storage::engine::{Generations, Options};
 use quorate_store::{Keyspaces, LedgerRecord, MAX_LEDGERS};
 use running::Running;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,10 +45,8 @@ pub async fn run(member: Arc<Member>, directory: Arc<DataDir>, journals: Journal
     let mut thread = LedgerThread { member, directory, clock, running, restored, catalogue, links };
     for (group, (first, entries)) in journals {
         let last = (first + entries.len() as u64).saturating_sub(1);
-        let writes = journal::join(&entries).map_err(|error| error.to_string());
-        if let Err(why) = writes.and_then(|writes| thread.resume(group, last, &writes)) {
-            tracing::error!("the ledger in {group} cannot be opened: {why}");
-        }
+        let resumed = journal::join(&entries).and_then(|it| thread.resume(group, last, &it));
+        thread.report(&group, resumed);
     }
     let mut tends_at = clock.now();
     loop {
@@ -78,6 +77,10 @@ pub async fn run(member: Arc<Member>, directory: Arc<DataDir>, journals: Journal
     }
 }
 
+fn storage(error: impl Display) -> Error {
+    Error::Storage(error.to_string())
+}
+
 impl LedgerThread {
     fn work(&mut self, mut jobs: BTreeMap<GroupId, Vec<Job>>, tends: bool, now: Instant) {
         let mut erased = Vec::new();
@@ -103,8 +106,18 @@ impl LedgerThread {
         }
     }
 
+    /// A failed disk stops the member, as with other keyspaces. Other errors do not, because the catalogue can cause
+    /// them.
+    fn report(&self, ledger: &dyn Display, opened: Result<(), Error>) {
+        match opened {
+            Ok(()) => {}
+            Err(Error::Storage(why)) => self.member.services.fatal.stop(why),
+            Err(why) => tracing::error!(%ledger, "this member does not keep the ledger: {why}"),
+        }
+    }
+
     /// Opens a ledger that the log has.
-    fn resume(&mut self, group: GroupId, last: u64, writes: &[Write]) -> Result<(), String> {
+    fn resume(&mut self, group: GroupId, last: u64, writes: &[Write]) -> Result<(), Error> {
         let policy = writes.iter().find_map(|write| match write {
             Write::Summary { policy, .. } => Some(policy.clone()),
             _ => None,
@@ -122,14 +135,14 @@ impl LedgerThread {
         policy: Policy,
         last: u64,
         writes: &[Write],
-    ) -> Result<(), String> {
-        let (member, say) = (&*self.member, |error: &dyn std::fmt::Display| error.to_string());
-        let path = self.directory.create_group(group.0).map_err(|it| say(&it))?;
+    ) -> Result<(), Error> {
+        let member = &*self.member;
+        let path = self.directory.create_group(group.0).map_err(storage)?;
         let generations =
-            Generations::open_with(&path, ENGINE, &member.resources).map_err(|it| say(&it))?;
-        let engine = generations.open_current().map_err(|it| say(&it))?;
-        let node = Replica::new(member.id, keys::load(&member.data_dir)?, policy, engine, writes);
-        let node = node.map_err(|it| say(&it))?;
+            Generations::open_with(&path, ENGINE, &member.resources).map_err(storage)?;
+        let engine = generations.open_current().map_err(storage)?;
+        let keys = keys::load(&member.data_dir).map_err(storage)?;
+        let node = Replica::new(member.id, keys, policy, engine, writes)?;
         tracing::info!(ledger = node.policy().origin(), "this member keeps a ledger");
         let mut running = Running::new(member, group, node, last, generations);
         running.turn(member, &mut self.links, Vec::new(), self.clock.now());
@@ -147,12 +160,8 @@ impl LedgerThread {
             return;
         }
         for record in catalogue.ledgers() {
-            if let Err(why) = self.begin(record) {
-                tracing::warn!(
-                    keyspace = record.name,
-                    "this member does not keep the ledger: {why}"
-                );
-            }
+            let begun = self.begin(record);
+            self.report(&record.name, begun);
         }
         if mutant!(HOST_1108_CATALOGUE_DELETES_LEDGERS) {
             let is_gone = |group: &GroupId| catalogue.ledgers().all(|it| it.group != group.0);
@@ -162,9 +171,9 @@ impl LedgerThread {
         }
     }
 
-    fn begin(&mut self, record: &LedgerRecord) -> Result<(), String> {
+    fn begin(&mut self, record: &LedgerRecord) -> Result<(), Error> {
         let Member { id, data_dir, .. } = &*self.member;
-        let (founding, roster) = Founding::read(&record.policy).map_err(|it| it.to_string())?;
+        let (founding, roster) = Founding::read(&record.policy)?;
         let group = match mutant!(HOST_1109_CATALOGUE_CHOOSES_THE_GROUP) {
             true => GroupId(record.group),
             false => group_of(&founding),
@@ -173,19 +182,21 @@ impl LedgerThread {
         {
             return Ok(());
         }
-        let policy: Policy = record.policy.parse().map_err(|it| format!("{it}"))?;
+        let policy: Policy = record.policy.parse()?;
         let named = policy.epoch().roster.keys().get(id);
         let last = self.restored.get(&group).copied();
-        if !keys::load(data_dir)?.iter().any(|key| Some(key.public()) == named) {
-            Err("its roster has no key of this data directory".to_owned())
-        } else if keys::was_erased(data_dir, group, policy.epoch().number)? {
-            Err("its operator has erased it".to_owned())
+        if !keys::load(data_dir).map_err(storage)?.iter().any(|key| Some(key.public()) == named) {
+            Err(Error::Invalid("its roster has no key of this data directory".to_owned()))
+        } else if keys::was_erased(data_dir, group, policy.epoch().number).map_err(storage)? {
+            Err(Error::Invalid("its operator has erased it".to_owned()))
         } else if last.is_none()
             && quorate_env::fs::exists(&self.directory.group_state_path(group.0))
         {
-            Err("it has data of the ledger that cannot be opened".to_owned())
+            Err(Error::Invalid("it has data of the ledger that cannot be opened".to_owned()))
         } else if self.running.len() >= MAX_LEDGERS {
-            Err(format!("it keeps {MAX_LEDGERS} ledgers, which is the limit: erase one"))
+            Err(Error::Invalid(format!(
+                "it keeps {MAX_LEDGERS} ledgers, which is the limit: erase one"
+            )))
         } else {
             self.open(group, policy, last.unwrap_or(0), &[])?;
             self.restored.remove(&group);

@@ -8,7 +8,7 @@ use crate::replica_links::ReplicaLinks;
 use arc_swap::ArcSwap;
 use quorate_base::{Batch, Input, Instant, NodeId, Turn, mutant};
 use quorate_ledger::liar::Liar;
-use quorate_ledger::{Event, Message, Reader, Replica, Request, Write};
+use quorate_ledger::{Error, Event, Message, Reader, Replica, Request, Write};
 use quorate_node::GroupId;
 use quorate_storage::Record;
 use quorate_storage::engine::{Generations, LsmEngine};
@@ -167,15 +167,17 @@ impl Running {
         if node.published().1 != self.shown {
             self.publish(now);
         }
-        events.into_iter().for_each(|event| self.tell(event, now));
+        events.into_iter().for_each(|event| self.tell(member, event, now));
     }
 
-    fn tell(&mut self, event: Event, now: Instant) {
+    fn tell(&mut self, member: &Member, event: Event, now: Instant) {
         if let Event::Done { token, .. } | Event::Refused { token, .. } | Event::Unknown { token } =
             event
         {
             // The client may have gone away.
             self.clients.remove(&token).map(|client| client.send(event));
+        } else if let Event::Stopped(Error::Storage(why)) = event {
+            member.services.fatal.stop(why);
         } else if let Event::Stopped(why) = event {
             tracing::error!(
                 ledger = self.turn.protocol().policy().origin(),

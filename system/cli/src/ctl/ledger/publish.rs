@@ -7,7 +7,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_client::ledger::{Error, Note, Signed, Trusted};
+use quorate_client::ledger::{Error, Note, Signed};
 use quorate_ledger::tiles::{Builder, Tile};
 use serde_json::json;
 use tokio::io::AsyncWriteExt as _;
@@ -201,6 +201,30 @@ impl Checkpoint {
     }
 }
 
+/// The state of the export in a directory, if it has one that this checkpoint continues.
+async fn earlier_export(
+    directory: &Path,
+    opened: &Opened,
+    newest: &Signed,
+) -> Result<Option<Builder>, Failure> {
+    let (policy, origin) = (directory.join("policy"), &newest.checkpoint.origin);
+    if policy.exists() && !files::read_policy(&policy).is_ok_and(|it| it.policy.origin() == origin)
+    {
+        let why =
+            format!("{} is not that of {origin}: export into a new directory", policy.display());
+        return Err(Failure::new(ERROR, why));
+    } else if !directory.join("checkpoint").exists() {
+        return Ok(None);
+    }
+    let (note, old) = older(directory, opened)?;
+    opened.ledger.prove(&note, newest).await?;
+    let resumed =
+        Builder::resume(&old, |tile| std::fs::read(directory.join(tile.to_string())).ok());
+    let damaged =
+        |why| Failure::new(ERROR, format!("{why}: remove the file checkpoint, and export again"));
+    resumed.map(Some).map_err(damaged)
+}
+
 pub async fn export(
     Export { directory, source }: &Export,
     opened: &Opened,
@@ -214,30 +238,8 @@ pub async fn export(
     lock.try_lock().map_err(|_| {
         Failure::new(IO, format!("another export writes into {}", directory.display()))
     })?;
-    let (mut builder, origin) = (Builder::default(), &newest.checkpoint.origin);
-    let is_own = |it: Trusted| it.policy.origin() == origin;
-    if directory.join("policy").exists()
-        && !files::read_policy(&directory.join("policy")).is_ok_and(is_own)
-    {
-        let why = format!(
-            "{}/policy is not that of {origin}: export into a new directory",
-            directory.display()
-        );
-        return Err(Failure::new(ERROR, why));
-    }
-    let is_renewed = directory.join("checkpoint").exists();
-    if is_renewed {
-        let (note, old) = older(directory, opened)?;
-        opened.ledger.prove(&note, &newest).await?;
-        builder =
-            Builder::resume(&old, |tile| std::fs::read(directory.join(tile.to_string())).ok())
-                .map_err(|why| {
-                    Failure::new(
-                        ERROR,
-                        format!("{why}: remove the file checkpoint, and export again"),
-                    )
-                })?;
-    }
+    let earlier = earlier_export(directory, opened, &newest).await?;
+    let (is_renewed, mut builder) = (earlier.is_some(), earlier.unwrap_or_default());
     let write = |(tile, bytes): (Tile, Vec<u8>)| {
         files::write_unsynced(&directory.join(tile.to_string()), &bytes).map_err(cannot)
     };
