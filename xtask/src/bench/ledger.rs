@@ -1,10 +1,10 @@
 //! `xtask bench ledger`: compares a ledger of four replicas with four validators of CometBFT, and measures a large
 //! ledger.
 //!
-//! Quorate's client waits for a signed checkpoint, and verifies it. That of CometBFT waits for the block when
-//! the latency is measured. For the throughput it only fills the mempools, and a round ends when they are empty.
+//! Quorate's clients wait for a signed checkpoint. Those of CometBFT wait for the block when the latency is measured.
+//! For the throughput they only fill the mempools, and a round ends when those are empty.
 
-use super::cluster::free_ports;
+use super::cluster::{free_ports, lazy_channel};
 use super::cometbft::{self, Rpc};
 use super::cpu;
 use super::failure::{Failure, Result, file_failure, io_failure, wrong};
@@ -13,16 +13,19 @@ use super::server::{Server, member_flags};
 use bytes::Bytes;
 use clap::Args;
 use quorate_client::ledger::Ledger;
-use quorate_client::native::LedgerDescribeRequest;
+use quorate_client::native::ledger_client::LedgerClient;
+use quorate_client::native::{LedgerAppendRequest, LedgerDescribeRequest, LedgerSeen};
 use quorate_client::{Client, Options};
 use quorate_ledger::{Policy, Reader};
-use quorate_storage::engine::{self, Generations};
+use quorate_storage::engine::{self, Generations, LsmEngine};
+use quorate_wire::KEYSPACE_METADATA;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+use tonic::transport::Channel;
 
 const ROUND: Duration = Duration::from_secs(3);
 const MILLION: u64 = 1_000_000;
@@ -82,20 +85,39 @@ impl Members<'_> {
     }
 
     /// Creates a ledger, and returns a client for each member.
-    fn create(&self, name: &str) -> Result<Vec<Ledger>> {
+    fn create(&self, name: &str) -> Result<Vec<Writer>> {
         let create = format!("keyspace create {name} --kind ledger");
         self.servers[0].until("ledgers", |_| Ok(self.run(&create).is_ok()))?;
-        (0..4).map(|node| self.client(node)?.ledger(name).map_err(wrong)).collect()
+        (0..4)
+            .map(|node| self.client(node)?.ledger(name).map(Writer::Verifying).map_err(wrong))
+            .collect()
     }
 }
 
-async fn append(ledger: &Ledger, count: usize, bytes: usize) -> Result<u64> {
+/// A client of a ledger.
+#[derive(Clone)]
+enum Writer {
+    /// The Rust client, which verifies each response.
+    Verifying(Ledger),
+    /// A client of the ledger `small` that only waits for the response with its proof.
+    Plain(LedgerClient<Channel>),
+}
+
+async fn append(writer: &Writer, count: usize, bytes: usize) -> Result<u64> {
     static SENT: AtomicU64 = AtomicU64::new(0);
     let id = || SENT.fetch_add(1, Ordering::Relaxed);
-    let entries = (0..count)
-        .map(|_| Bytes::from([&id().to_be_bytes(), &[b'x'; 256][8..bytes]].concat()))
-        .collect();
-    ledger.append_once(&id().to_string(), entries).await.map(|_| count as u64).map_err(wrong)
+    let entry = |_| Bytes::from([&id().to_be_bytes(), &[b'x'; 256][8..bytes]].concat());
+    let (entries, id) = ((0..count).map(entry).collect(), id().to_string());
+    match writer {
+        Writer::Verifying(ledger) => drop(ledger.append_once(&id, entries).await.map_err(wrong)?),
+        Writer::Plain(client) => {
+            let seen = Some(LedgerSeen { epochs: 1, ..LedgerSeen::default() });
+            let mut request = tonic::Request::new(LedgerAppendRequest { entries, id, seen });
+            request.metadata_mut().insert(KEYSPACE_METADATA, "small".parse().map_err(wrong)?);
+            client.clone().append(request).await.map_err(wrong)?;
+        }
+    }
+    Ok(count as u64)
 }
 
 /// The median time of the calls in one round, in milliseconds.
@@ -119,7 +141,7 @@ async fn rates(servers: &[Server], load: impl Future<Output = Result<u64>>) -> R
 
 /// Appends from many clients, each while `goes_on` says so.
 async fn load(
-    ledgers: &[Ledger],
+    ledgers: &[Writer],
     (clients, batch, bytes): (usize, usize, usize),
     goes_on: impl Fn(u64) -> bool + Copy + Send + 'static,
 ) -> Result<u64> {
@@ -158,11 +180,14 @@ async fn load_cometbft(validators: &[Server], batch: usize) -> Result<u64> {
 
 async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Result<()> {
     let (ledgers, mut results) = (members.create("small")?, [Vec::new(), Vec::new()]);
+    let plain =
+        |port| Ok(Writer::Plain(LedgerClient::new(lazy_channel(&format!("127.0.0.1:{port}"))?)));
+    let plain = members.ports[..4].iter().map(plain).collect::<Result<Vec<_>>>()?;
     for round in 0..rounds as usize {
         let mut ours = vec![latency(async || append(&ledgers[round % 4], 1, 256).await).await?];
-        for (clients, batch) in [(512, 1), (64, 100)] {
+        for (writers, clients, batch) in [(&plain, 512, 1), (&plain, 64, 100), (&ledgers, 512, 1)] {
             let begun = Instant::now();
-            let load = load(&ledgers, (clients, batch, 256), move |_| begun.elapsed() < ROUND);
+            let load = load(writers, (clients, batch, 256), move |_| begun.elapsed() < ROUND);
             ours.extend(rates(&members.servers, load).await?);
         }
         results[0].push(ours);
@@ -177,6 +202,7 @@ async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Res
         for batch in [1, 100] {
             theirs.extend(rates(validators, load_cometbft(validators, batch)).await?);
         }
+        theirs.extend_from_within(1..3);
         results[1].push(theirs);
     }
     println!("{:<44} {:>10} {:>10} {:>7}", "", "Quorate", "CometBFT", "ratio");
@@ -185,6 +211,8 @@ async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Res
         "entries/s, one in each call",
         "  for each second of processor time",
         "entries/s, 100 in each call",
+        "  for each second of processor time",
+        "entries/s, one in each call, verified",
         "  for each second of processor time",
     ];
     for (at, line) in lines.into_iter().enumerate() {
@@ -238,7 +266,9 @@ async fn measure_large(mut members: Members<'_>, millions: u64) -> Result<()> {
         }
     }
     println!("MiB of a member's memory after each million: {memory:?}");
-    let policy = ledgers[0].trusted().ok_or_else(|| wrong("there is no policy"))?.policy;
+    let policy =
+        String::from_utf8(members.run("ledger policy --keyspace large")?).map_err(wrong)?;
+    let policy: Policy = policy.parse().map_err(wrong)?;
     sleep(ROUND).await;
     members.servers.clear();
     let directory = quorate_storage::DataDir::open(members.data(0)).map_err(wrong)?;
@@ -249,7 +279,7 @@ async fn measure_large(mut members: Members<'_>, millions: u64) -> Result<()> {
 
 /// Times the proofs of random entries as a member makes them, without the network.
 fn measure_proofs(
-    engine: &engine::LsmEngine,
+    engine: &LsmEngine,
     policy: &Policy,
 ) -> std::result::Result<(), quorate_ledger::Error> {
     let (newest, mut dice) = (Reader::new(engine).newest()?, quorate_base::Dice::new(1));
