@@ -21,6 +21,7 @@ fn is_of_the_cluster(rpc: Rpc) -> bool {
         "/quorate.v1.Ids/",
         "/quorate.v1.Keyspace/",
         "/quorate.v1.Laboratory/",
+        "/quorate.v1.LedgerOperator/",
         "/quorate.v1.Monitor/",
         "/quorate.v1.Placement/",
     ];
