@@ -49,8 +49,8 @@ async fn every_call_to_another_keyspace_is_refused_alike() {
     let create = KeyspaceCreateRequest { name: "shop".to_owned(), ..Default::default() };
     KeyspaceClient::new(client.channel()).create(create).await.expect("created");
     let root = with_root(&client).await.with_keyspace("shop");
-    // The tenant has a right in the keyspace, but on none of the keys that the calls name. The stranger has the same right
-    // in the default one.
+    // The tenant has a right in the keyspace, but on none of the keys that the calls name. The stranger has the same
+    // right in the default one.
     for (name, home) in [("tenant", "shop"), ("stranger", "default")] {
         add_user(&root, name, "pw").await;
         add_role(&root, name).await;
