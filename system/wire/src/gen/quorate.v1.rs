@@ -11496,7 +11496,8 @@ pub struct LedgerEntries {
     /// The checkpoint.
     #[prost(message, optional, tag = "4")]
     pub state: ::core::option::Option<LedgerState>,
-    /// For one entry, unless the request has the epochs of a policy: all of this as a file in the format tlog-proof, which has the entry in its line "extra".
+    /// For one entry, unless the request has the epochs of a policy: all of this as a file in the format tlog-proof, which
+    /// has the entry in its line "extra".
     #[prost(string, tag = "5")]
     pub proof: ::prost::alloc::string::String,
 }
@@ -11644,7 +11645,7 @@ pub mod ledger_client {
     use tonic::codegen::http::Uri;
     /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata
     /// "quorate-keyspace" has its name or its origin. Believe a response only after checking its checkpoint with the policy,
-    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of https://c2sp.org. While
+    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of C2SP. While
     /// authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
     #[derive(Debug, Clone)]
     pub struct LedgerClient<T> {
@@ -11897,7 +11898,7 @@ pub mod ledger_server {
     }
     /// A ledger is a list of entries that only grows, kept by replicas of which some may lie. The metadata
     /// "quorate-keyspace" has its name or its origin. Believe a response only after checking its checkpoint with the policy,
-    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of https://c2sp.org. While
+    /// and its hashes with the checkpoint. Notes, checkpoints, proofs and tiles have the formats of C2SP. While
     /// authentication is on, a caller needs WRITE on all keys to append, and READ on all keys to read entries.
     #[derive(Debug)]
     pub struct LedgerServer<T> {
