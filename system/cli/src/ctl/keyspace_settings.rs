@@ -8,7 +8,7 @@ use super::failure::{ERROR, Failure};
 /// The settings of a keyspace. A limit of 0 is no limit.
 #[derive(Debug, Args)]
 pub struct Settings {
-    /// How many members have a copy of each key [default: 3, or as many as there are; 4 for a ledger]
+    /// How many members have a copy of each key; a ledger has at least 4 [default: 3, or as many as there are]
     #[arg(long)]
     replicas: Option<u32>,
     /// How many further members have a copy of a strong keyspace without a vote, for local and sequential reads
