@@ -55,9 +55,11 @@ fn fsck_accepts_the_tiles_of_an_export_and_of_a_member() {
     let check = |url: &str| {
         // It takes one key: that of the first signature.
         let key = "grep -o \"$(awk 'NR == 5 { print $2 }' tiles/checkpoint)+.*\" policy > key";
+        // Its exit code is 0 after a failure too.
+        let verdict = "> log 2>&1; cat log; grep -q Successfully log && ! grep 'fsck failed' log";
         let origin = "--origin $(head -1 tiles/checkpoint)";
         ledger.shell(&format!(
-            "{key}; {fsck} --ui=false --public_key key {origin} --storage_url {url}"
+            "{key}; {fsck} --ui=false --public_key key {origin} --storage_url {url} {verdict}"
         ))
     };
     // The sizes 255, 256, 257 and 600, in one export that is renewed.
