@@ -21,7 +21,7 @@ pub fn record(index: u64, entry: &[u8]) -> Bytes {
     [&index.to_be_bytes(), entry].concat().into()
 }
 
-/// The record after all entries.
+/// The last record of a backup, which has the policy and the checkpoint.
 pub fn last_record(policy: Policy, checkpoint: Note) -> Bytes {
     record(u64::MAX, &(policy, checkpoint).encoded())
 }

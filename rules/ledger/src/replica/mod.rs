@@ -43,7 +43,7 @@ pub struct Replica<E: Engine> {
     unbegun: Option<Vec<pbft::Write>>,
     /// When each peer has last had an answer to a status of PBFT.
     helped: BTreeMap<NodeId, Instant>,
-    /// The peers that have had blocks in this turn.
+    /// The peers to which blocks were sent in this turn. Each gets one page.
     served: BTreeSet<NodeId>,
     /// The host has asked for a sync in this turn.
     syncs: bool,

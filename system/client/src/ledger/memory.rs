@@ -80,7 +80,7 @@ impl Memories {
     }
 }
 
-/// The memory of one ledger.
+/// The policy and the checkpoints that a client has verified for one ledger.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     known: Mutex<Known>,

@@ -337,11 +337,11 @@ impl Ledger {
         if is_ahead() {
             let _adding = memory.adding.lock().await;
             match newest() {
-                // The response had this proof.
+                // The response has proven that its checkpoint contains the newest one.
                 newest if newest == base.and_then(|it| it.newest) => {
                     self.add(None, &verified).await?
                 }
-                // Then the calls that wait here need not take turns.
+                // The greatest checkpoint is added, so that the waiting calls can compare theirs with it in parallel.
                 newest if is_ahead() => self.add(newest, &memory.greatest(&verified)).await?,
                 _ => {}
             }

@@ -36,7 +36,7 @@ pub struct Running {
     /// When each replica was last heard, and the size that it has told.
     heard: BTreeMap<NodeId, (Instant, u64)>,
     stopped: Option<String>,
-    /// The newest epoch for which the keys were read.
+    /// The newest epoch in which this replica has searched the data directory for its key.
     has_keys_of: Option<u64>,
     /// The mark of the published state.
     shown: u64,

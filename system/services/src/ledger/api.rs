@@ -75,7 +75,7 @@ impl LedgerService {
     fn check_room(&self, state: &State, append: &Operation) -> Result<(), Status> {
         let (reader, roster) = (state.reader(), &state.policy.epoch().roster);
         let has_it = || reader.has(append).map_err(refused);
-        // The word of as many replicas as may lie does not count.
+        // Replicas that lie can report full disks, so more of them must report one than may lie.
         let full = roster.keys().keys().filter(|id| self.service.host.has_full_disk(**id));
         if full.count() > roster.faults() && !has_it()? {
             return Err(no_space());

@@ -116,7 +116,7 @@ fn refused(error: Error) -> Status {
     let text = format!("quorate: {error}");
     not_applied(match error {
         Error::Invalid(_) => Status::invalid_argument(text),
-        // Another replica may do better.
+        // The client then tries another replica.
         _ => Status::unavailable(text),
     })
 }

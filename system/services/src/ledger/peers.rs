@@ -11,12 +11,13 @@ use quorate_member::route::Route;
 use quorate_member::service::Service;
 use quorate_store::{LedgerRecord, MAX_LEDGERS};
 
-/// The first bytes of a question. A group follows in that for an operation, and then the entry of an append.
+/// The first bytes of a request about ledgers. One of the questions below follows, or a group and an entry to append.
 const MARK: &[u8] = b"\0ledger";
-/// The questions for the newest key: of a founder, and of any member. And that for the origin of any ledger that it
-/// keeps.
+/// Asks for the newest key of a member, which refuses if it has no room for another ledger.
 const FOUNDER: &[u8] = b"f";
+/// Asks for the newest key of a member.
 const KEY: &[u8] = b"k";
+/// Asks for the origin of any ledger that a member keeps.
 const KEPT: &[u8] = b"o";
 /// The first byte of a response without an error.
 const FINE: &str = "+";

@@ -15,7 +15,7 @@ use crate::ctl::global::Global;
 pub struct Opened {
     pub client: Client,
     pub ledger: Ledger,
-    /// False for a ledger that [`Other::Warn`] has let pass.
+    /// False if the name had another origin before, and the user has not accepted this one. Nothing is saved then.
     is_trusted: bool,
 }
 

@@ -15,7 +15,7 @@ use crate::ctl::failure::{ERROR, Failure};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 const MAX_RESPONSE_BYTES: usize = 16 << 10;
-/// The first request learns the size that the witness has. A replica that lies can spoil a further one.
+/// The most requests to a witness. The first learns its size, and a false proof from a replica costs one more.
 const ATTEMPTS: usize = 6;
 
 type Failed = Box<dyn std::error::Error + Send + Sync>;
