@@ -120,10 +120,14 @@ pub async fn run(test: &mut Test<'_>) -> Result<Vec<Judged>, String> {
 async fn create(client: &Client, count: usize) -> Result<String, String> {
     let settings = Some(KeyspaceSettings { replicas: count as u32, ..Default::default() });
     let request = KeyspaceCreateRequest { name: NAME.into(), kind: KeyspaceKind::LEDGER, settings };
-    client
-        .keyspace_create(request)
-        .await
-        .map_err(|error| format!("the ledger cannot be created: {error}"))?;
+    // A reset connection may lose the question for a key. Then nothing was created, and a user tries again.
+    let attempt = async || match client.keyspace_create(request.clone()).await {
+        Err(error) if error.to_string().contains("needs the keys") => Err(error),
+        Err(error) if error.to_string().contains("the ledger is created") => Ok(Ok(())),
+        other => Ok(other.map(drop)),
+    };
+    let failure = "the ledger cannot be created";
+    retry(failure, attempt).await?.map_err(|error| format!("{failure}: {error}"))?;
     let first = open(client, NAME);
     let first = retry("the ledger does not begin", async || first.checkpoint().await).await?;
     Ok(first.checkpoint.origin.clone())

@@ -86,7 +86,9 @@ pub async fn create(
     change(service, caller, Effect::PutLedger(record.clone())).await?;
     let (begun, mut last) = (quorate_env::Instant::now(), String::new());
     while begun.elapsed() < PATIENCE {
-        match peers::append(service, &record, &[]).await {
+        // A member that has just crashed must not use up the patience: the others may have begun meanwhile.
+        let asked = tokio::time::timeout(PATIENCE / 4, peers::append(service, &record, &[])).await;
+        match asked.unwrap_or_else(|_| Err("no quorum has answered".into())) {
             Ok(()) => {
                 return Ok(info(
                     service,
