@@ -6,6 +6,9 @@
 //! quorum's answers to a round also prove all earlier ones. An acknowledged append proves the round
 //! that was current when its index was first sent.
 //!
+//! A follower's question is such a proof too: the follower was still in the leader's term after the read began. So if
+//! the two are a quorum, as among three voters, the leader answers without a round.
+//!
 //! Before a leader has committed an entry of its own term, it does not know what is committed, and
 //! reads wait (trap 36). Rounds start at zero in each term, answers carry the term, and a term has
 //! one leader. So an old answer never confirms a new read (trap 37).
@@ -138,6 +141,17 @@ impl Raft {
         let State::Leader(leader) = &mut self.state else { return };
         let knows_commit = self.log.term_at(self.commit) == Some(self.term)
             || mutant!(RAFT_36_READ_BEFORE_FIRST_COMMIT);
+        if !leader.reads.held.is_empty() && knows_commit {
+            let (quorum, term, index) = (self.log.quorum(), self.term, self.commit);
+            leader.reads.held.retain(|&(reader, token)| {
+                let is_proven = reader != me
+                    && quorum.reached(|node| u64::from(node == me || node == reader)) == 1;
+                if is_proven {
+                    out.send(reader, Message::ReadIndexReply { term, token, index });
+                }
+                !is_proven
+            });
+        }
         if !leader.reads.held.is_empty() && knows_commit {
             let reused = mutant!(RAFT_37_ROUND_REUSED) && leader.reads.round > 0;
             leader.reads.round += u64::from(!reused);

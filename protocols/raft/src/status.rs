@@ -135,6 +135,11 @@ impl Raft {
         self.log.term_at(index)
     }
 
+    /// The index up to which a follower has acknowledged the log; `None` unless this member leads it.
+    pub fn matched(&self, follower: NodeId) -> Option<u64> {
+        Some(self.leading()?.peers.get(&follower)?.matched)
+    }
+
     /// The configuration in force: the newest one in the log, committed or not.
     pub fn membership(&self) -> &Membership {
         self.log.quorum().membership()
