@@ -1,4 +1,5 @@
-//! The engine and its views as callers see them: the LSM tree, or on a simulated machine the engine of [`super::simulated`].
+//! The engine and its views as callers see them: the LSM tree, or on a simulated machine the engine of
+//! [`super::simulated`].
 
 use super::lsm::{Stats, TreeEngine};
 use super::simulated::SimulatedEngine;
@@ -103,6 +104,19 @@ impl LsmEngine {
         self.tree().is_some_and(TreeEngine::wants_publish)
     }
 
+    /// True while a flush is under way or merges are behind. A publish may then pause, to slow the writer down.
+    pub fn is_behind(&self) -> bool {
+        self.tree().is_some_and(TreeEngine::is_behind)
+    }
+
+    /// Allows or forbids such pauses. A writer that forbids them must stop writing when the engine [is
+    /// behind](LsmEngine::is_behind), or memory has no bound.
+    pub fn allow_pauses(&mut self, allows: bool) {
+        if let Either::Tree(tree) = &mut self.0 {
+            tree.may_pause = allows;
+        }
+    }
+
     /// The last published state. Writes since then are not in it.
     pub fn view(&self) -> View {
         let state = match &self.0 {
@@ -141,8 +155,8 @@ impl LsmEngine {
         either!(&mut self.0, engine => engine.sync())
     }
 
-    /// Waits until nothing is left to flush or to merge, and until the files of merged tables are removed if no view reads
-    /// them. Returns false if merges take longer than `limit`. For tests, benchmarks and offline work.
+    /// Waits until nothing is left to flush or to merge, and until the files of merged tables are removed if no view
+    /// reads them. Returns false if merges take longer than `limit`. For tests, benchmarks and offline work.
     pub fn wait_quiet(&mut self, limit: Duration) -> bool {
         match &mut self.0 {
             Either::Tree(engine) => engine.wait_quiet(limit),

@@ -1,7 +1,7 @@
 //! The LSM tree, as its only writer uses it: put, delete, publish, sync. [`super::LsmEngine`] describes the methods.
 
 use super::budget::Account;
-use super::memtable::{Copier, Memtable};
+use super::memtable::Memtable;
 use super::resources::Resources;
 use super::state::{State, TreeView};
 use super::worker::{Background, End};
@@ -10,7 +10,6 @@ use bytes::Bytes;
 use lsm_tree::config::PinningPolicy;
 use lsm_tree::{AbstractTree, AnyTree, Config, SequenceNumberCounter};
 use quorate_engine::{Engine, EngineError, EngineRead, Pair};
-use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -19,8 +18,11 @@ use std::time::{Duration, Instant};
 /// The maximal number of sealed memtables: a publish waits until there are fewer.
 const SEALED_LIMIT: usize = 4;
 
-/// With more pins than this, released pins are also removed when an older one is still held.
-const PINS_BEFORE_SWEEP: usize = 512;
+/// From this number of young runs on, publishes are delayed.
+const MANY_RUNS: u64 = 16;
+
+/// Places in a memtable have 32 bits.
+const MAX_MEMTABLE_BYTES: usize = 1 << 30;
 
 /// A publish or a sync fails if nothing was written to the disk for this time.
 const DISK_TIMEOUT: Duration = Duration::from_secs(120);
@@ -48,7 +50,6 @@ pub struct TreeEngine {
     resources: Resources,
     /// The size of the active memtable, for the memory budget of all engines.
     account: Arc<Account>,
-    copier: Copier,
     options: Options,
     /// The sequence number of the batch that is being written. Published batches have smaller ones.
     seq: u64,
@@ -65,12 +66,8 @@ pub struct TreeEngine {
     /// The error of a spill; the next publish returns it.
     stuck: Option<EngineError>,
     sync_wanted: bool,
+    pub may_pause: bool,
     installs_seen: u64,
-    /// The sequence numbers of publishes whose views may still be held, oldest first. A view reads writes with smaller
-    /// numbers than its pin. Never empty, so that the last published state stays readable.
-    pins: VecDeque<Arc<u64>>,
-    /// The smallest sequence number among the pins: no view is older.
-    oldest_view: u64,
     stats: Stats,
 }
 
@@ -119,14 +116,13 @@ impl TreeEngine {
         let active = Arc::new(Memtable::new(1, shared.disposal.clone()));
         let state = Arc::new(State { active, sealed: Vec::new(), tables, dir });
         shared.start();
-        let (copier, stats) = (Copier::new(), Stats::default());
+        let memtable_bytes = options.memtable_bytes.min(MAX_MEMTABLE_BYTES);
         Ok(TreeEngine {
             state,
             shared,
             account: resources.common().memory.join(),
             resources: resources.clone(),
-            copier,
-            options,
+            options: Options { memtable_bytes, ..options },
             seq,
             mark,
             sealed_mark: mark,
@@ -135,10 +131,9 @@ impl TreeEngine {
             before_spill: None,
             stuck: None,
             sync_wanted: false,
+            may_pause: true,
             installs_seen: 0,
-            pins: VecDeque::from([Arc::new(seq)]),
-            oldest_view: seq,
-            stats,
+            stats: Stats::default(),
         })
     }
 
@@ -159,11 +154,14 @@ impl TreeEngine {
         self.before_spill.is_some() || unpublished >= self.options.memtable_bytes / 2
     }
 
+    pub fn is_behind(&self) -> bool {
+        !self.state.sealed.is_empty() || self.shared.young_runs.load(Ordering::Relaxed) >= MANY_RUNS
+    }
+
     pub fn view(&self) -> TreeView {
-        let pin = self.pins.back().map_or_else(|| Arc::new(self.seq), Arc::clone);
         // Spilled tables have unpublished writes, which readers of the current state cannot distinguish.
         let state = self.before_spill.as_ref().unwrap_or(&self.state).clone();
-        TreeView { state, pin }
+        TreeView { state, seq: self.seq }
     }
 
     pub fn users(&self) -> Weak<Path> {
@@ -213,9 +211,7 @@ impl TreeEngine {
         assert!(!key.is_empty(), "a key has at least one byte");
         assert!(key.len() <= MAX_KEY_BYTES, "a key has at most {MAX_KEY_BYTES} bytes");
         assert!(key != MARK_KEY, "this key is the engine's own");
-        let key = self.copier.copy(key);
-        let value = value.map(|value| self.copier.copy(value));
-        self.state.active.insert(key, self.seq, value, self.oldest_view);
+        self.state.active.insert(key, self.seq, value);
         self.dirty = true;
         if self.state.active.bytes() - self.published_bytes >= self.options.memtable_bytes {
             self.spill();
@@ -261,20 +257,6 @@ impl TreeEngine {
         self.state = Arc::new(state);
     }
 
-    /// Pins the state that was just published, and removes pins that only the engine holds.
-    fn pin(&mut self) {
-        self.pins.push_back(Arc::new(self.seq));
-        while self.pins.len() > 1 && Arc::strong_count(&self.pins[0]) == 1 {
-            self.pins.pop_front();
-        }
-        if self.pins.len() > PINS_BEFORE_SWEEP && self.pins.len().is_power_of_two() {
-            // An old view is still held: also remove released pins that are newer.
-            let newest = self.seq;
-            self.pins.retain(|pin| Arc::strong_count(pin) > 1 || **pin == newest);
-        }
-        self.oldest_view = *self.pins[0];
-    }
-
     /// Seals the active memtable at the current mark and passes it to the flusher.
     fn seal(&mut self) {
         assert!(!self.dirty, "a memtable is sealed where a publish ended");
@@ -284,10 +266,8 @@ impl TreeEngine {
             return;
         }
         // The mark is written as part of the last batch. Reads skip its key.
-        let mark = Bytes::copy_from_slice(&self.mark.to_be_bytes());
-        let key = Bytes::from_static(MARK_KEY);
         let seq = self.seq;
-        self.state.active.insert(key, seq, Some(mark), self.oldest_view);
+        self.state.active.insert(MARK_KEY, seq, Some(&self.mark.to_be_bytes()));
         self.seq += 1;
         self.sealed_mark = self.mark;
         let full = self.renew_active();
@@ -303,7 +283,7 @@ impl TreeEngine {
             (1.., _) if self.resources.common().memory.is_full() => Duration::MAX,
             (3, _) => Duration::from_millis(4),
             (2, _) | (_, 24..) => Duration::from_millis(1),
-            (_, 16..) => Duration::from_micros(200),
+            (_, MANY_RUNS..) => Duration::from_micros(200),
             (0 | 1, _) => return Ok(()),
         };
         let started = Instant::now();
@@ -388,8 +368,9 @@ impl Engine for TreeEngine {
         self.published_bytes = self.state.active.bytes();
         self.resources.common().memory.note(&self.account, self.published_bytes);
         self.adopt_tables();
-        self.pin();
-        self.throttle()?;
+        if self.may_pause {
+            self.throttle()?;
+        }
         Ok(self.view())
     }
 

@@ -52,14 +52,13 @@ impl State {
 #[derive(Clone)]
 pub struct TreeView {
     pub(super) state: Arc<State>,
-    /// The view consists of the writes with smaller sequence numbers. As long as a view shares this pin, the writer
-    /// keeps the versions that the view reads.
-    pub(super) pin: Arc<u64>,
+    /// The view consists of the writes with smaller sequence numbers.
+    pub(super) seq: u64,
 }
 
 impl EngineRead for TreeView {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, EngineError> {
-        self.state.get(key, *self.pin)
+        self.state.get(key, self.seq)
     }
 
     fn range<'a>(
@@ -67,6 +66,6 @@ impl EngineRead for TreeView {
         from: &[u8],
         to: Option<&[u8]>,
     ) -> Box<dyn DoubleEndedIterator<Item = Pair> + 'a> {
-        Box::new(self.state.range(from, to, *self.pin))
+        Box::new(self.state.range(from, to, self.seq))
     }
 }

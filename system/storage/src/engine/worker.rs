@@ -1,10 +1,10 @@
 //! The background work of an engine: it writes sealed memtables to disk. `merge.rs` merges tables.
 //!
-//! The [threads](super::turns) are those of all engines that share resources. A merge may take long, and a flush must not
-//! wait for it, because only flushes free the memory of memtables. So they have different threads. A flush writes a
-//! table, syncs it and its directory, and then replaces the manifest (or the list of the [overflow](super::overflow)) by a
-//! synced rename. A table that neither lists is removed at the next open. So the directory always opens at the end of some
-//! flush, and every flush ends at a publish.
+//! The [threads](super::turns) are those of all engines that share resources. A merge may take long, and a flush must
+//! not wait for it, because only flushes free the memory of memtables. So they have different threads. A flush writes a
+//! table, syncs it and its directory, and then replaces the manifest (or the list of the [overflow](super::overflow))
+//! by a synced rename. A table that neither lists is removed at the next open. So the directory always opens at the end
+//! of some flush, and every flush ends at a publish.
 //!
 //! A batch that does not fit into one memtable is *spilled*: its full memtables are written to
 //! tables that no manifest lists. Until the batch is published, only the writer reads them. Then
@@ -12,8 +12,9 @@
 //! batch of any size needs the memory of a few memtables, and after a crash it is complete or
 //! absent. The file of a spilled table is removed with its last reader, or at the next open.
 //!
-//! An error or a panic in the background is stored, and the next publish of the same engine returns it. The owner then stops
-//! and recovers from its log. Nothing is retried, because after a failed fsync the contents of the disk are unknown.
+//! An error or a panic in the background is stored, and the next publish of the same engine returns it. The owner then
+//! stops and recovers from its log. Nothing is retried, because after a failed fsync the contents of the disk are
+//! unknown.
 
 use super::StateError;
 use super::disposal::Disposal;
@@ -185,8 +186,8 @@ impl Background {
         self.changed.notify_all();
     }
 
-    /// Like [`Background::wait`], but only gives up after a whole `limit` in which nothing was written for this engine. While
-    /// the engine waits for a thread, the flushes of others count too.
+    /// Like [`Background::wait`], but only gives up after a whole `limit` in which nothing was written for this engine.
+    /// While the engine waits for a thread, the flushes of others count too.
     pub fn wait_while_stuck(&self, limit: Duration, done: impl Fn(&Background) -> bool) -> bool {
         let progress = || {
             let written = self.written.load(Ordering::Relaxed);
@@ -234,7 +235,8 @@ impl Background {
             && self.installs.load(Ordering::Acquire) == installs
     }
 
-    /// Ends the background work, and waits until no thread uses the engine. Memtables that were not flushed are dropped.
+    /// Ends the background work, and waits until no thread uses the engine. Memtables that were not flushed are
+    /// dropped.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Release);
         self.common.flushes.leave(self);
@@ -342,12 +344,7 @@ impl Background {
 
     /// Writes a memtable to tables that no manifest lists yet.
     fn write(&self, memtable: &Memtable) -> lsm_tree::Result<Run> {
-        let written = memtable.with_newest(|newest| {
-            let entries =
-                newest.map(|(key, value, seq)| Ok(self.entry(key.clone(), value.cloned(), seq)));
-            self.tree.flush_to_tables(entries)
-        });
-        Ok(written?.map_or_else(Vec::new, |(tables, _)| tables))
+        self.write_merged(Some(memtable), Vec::new(), memtable.seq())
     }
 
     /// Merges a memtable and older runs into one new run, with deletes. All entries get the number
