@@ -27,6 +27,7 @@ pub mod net;
 
 mod background;
 mod file_system;
+mod lent;
 mod machine;
 mod task;
 mod thread;
@@ -34,6 +35,7 @@ mod worker;
 
 pub use background::Background;
 pub use injected::inject;
+pub use lent::Lent;
 pub use machine::{Job, Machine, enter, is_simulated};
 pub use task::{Executor, Spawner, blocking, spawn, spawn_in, spawn_local};
 pub use thread::{Thread, block_on, processors, thread, thread_id};

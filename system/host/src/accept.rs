@@ -398,7 +398,7 @@ impl Acceptor {
                 }
             }
             if !received.is_empty() {
-                self.inbox.extend(received.drain(..));
+                self.inbox.deliver(received.drain(..));
             }
             if self.peer_set.is_out(from) {
                 // The peer will connect again and then be told that it was removed.

@@ -114,7 +114,8 @@ impl HeldCut {
 }
 
 impl Host {
-    /// The newest cut that this member has heard of. Every request and every answer to another member must carry it; [`Host::call`] sees to that.
+    /// The newest cut that this member has heard of. Every request and every answer to another member must carry it;
+    /// [`Host::call`] sees to that.
     pub fn cut(&self) -> u64 {
         self.member.services.cuts.known().for_message()
     }
@@ -124,7 +125,8 @@ impl Host {
         self.member.services.cuts.learn(cut);
     }
 
-    /// Takes a number that a client has sent. The client could have made it up, so the member asks group 0 instead of believing it.
+    /// Takes a number that a client has sent. The client could have made it up, so the member asks group 0 instead of
+    /// believing it.
     ///
     /// # Errors
     /// [`Failure::UnknownCut`] if group 0 does not answer in time.
@@ -133,7 +135,7 @@ impl Host {
             return Ok(());
         }
         let catalogue = self.default_keyspace();
-        let asked = tokio::time::timeout(CONFIRMATION, catalogue.read_index()).await;
+        let asked = Box::pin(tokio::time::timeout(CONFIRMATION, catalogue.read_index())).await;
         if asked == Ok(Ok(())) || cut <= self.cut() { Ok(()) } else { Err(Failure::UnknownCut) }
     }
 

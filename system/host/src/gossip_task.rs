@@ -1,4 +1,5 @@
-//! The task that gossips. It runs on the core's thread, with a connection of its own to each peer, and uses neither the disk nor a quorum.
+//! The task that gossips. It runs on the core's thread, with a connection of its own to each peer, and uses neither the
+//! disk nor a quorum.
 
 use crate::accept::Acceptor;
 use crate::fatal::Fatal;
@@ -16,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 /// The outgoing connections, each with the task that keeps it open.
-type Links = BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>;
+type Links = BTreeMap<NodeId, (Peer, Arc<Link>, JoinHandle<()>)>;
 
 /// Gossips until the core ends.
 pub async fn run(

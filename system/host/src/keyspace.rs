@@ -31,7 +31,8 @@ impl Host {
         self.group.closed.subscribe()
     }
 
-    /// True when this member does not keep the keyspace any more. It may have opened the keyspace again: see [`Host::keyspace`].
+    /// True when this member does not keep the keyspace any more. It may have opened the keyspace again: see
+    /// [`Host::keyspace`].
     pub fn is_closed(&self) -> bool {
         *self.group.closed.borrow()
     }
@@ -46,7 +47,8 @@ impl Host {
         self.group.id
     }
 
-    /// The id to which permissions for these keys belong: that of the group, or that of the first shard of a sharded keyspace.
+    /// The id to which permissions for these keys belong: that of the group, or that of the first shard of a sharded
+    /// keyspace.
     pub fn keyspace_id(&self) -> u64 {
         match self.group.id {
             GroupId(0) => 0,
@@ -90,10 +92,11 @@ impl Host {
         self.group.view.load_full()
     }
 
-    /// The newest published state of this member, and an upper bound for its age: the state has every write that was acknowledged
-    /// before that time. `None` if there is no bound yet.
+    /// The newest published state of this member, and an upper bound for its age: the state has every write that was
+    /// acknowledged before that time. `None` if there is no bound yet.
     ///
-    /// This never waits. If the bound is above a second, the member asks for a read index, from which all later readers profit.
+    /// This never waits. If the bound is above a second, the member asks for a read index, from which all later readers
+    /// profit.
     pub fn local_view(&self) -> (Arc<View>, Option<Duration>) {
         let now = Instant::now();
         let (confirmed, refreshes) = self.group.barrier.confirmed(now);
@@ -104,8 +107,8 @@ impl Host {
         (self.view(), confirmed.map(|at| now.saturating_duration_since(at)))
     }
 
-    /// Asks for read indices in the background for some seconds, so often that the bound of [`Host::local_view`] stays below `bound` while the leader answers.
-    /// All callers share these read indices.
+    /// Asks for read indices in the background for some seconds, so often that the bound of [`Host::local_view`] stays
+    /// below `bound` while the leader answers. All callers share these read indices.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -217,7 +220,7 @@ impl Host {
             self.group.pending.forget(id.seq);
             return Err(Failure::TooLarge { bytes: payload.len(), limit: max_bytes });
         }
-        self.group.request(Request::Propose { seq: id.seq, payload });
+        self.group.request_at_once(Request::Propose { seq: id.seq, payload });
         let answer = answered.await.unwrap_or(Err(Failure::Stopped));
         forget.armed = false;
         answer
@@ -233,7 +236,7 @@ impl Host {
     /// Asks the leader about a lease. The answer is in seconds.
     pub async fn ask(&self, ask: Ask) -> Result<i64, Failure> {
         let (token, answered) = self.group.queries.begin();
-        self.group.request(Request::Ask { token, ask });
+        self.group.request_at_once(Request::Ask { token, ask });
         answered.await.unwrap_or(Err(Failure::Stopped))
     }
 
@@ -270,8 +273,8 @@ impl Host {
         self.group.board.with_membership(|now| now.voters.contains(&id))
     }
 
-    /// True if this member does not vote on the default keyspace because the cluster has enough voters. It can serve all calls: its commands and read
-    /// indices go through the leader, as those of any follower do.
+    /// True if this member does not vote on the default keyspace because the cluster has enough voters. It can serve
+    /// all calls: its commands and read indices go through the leader, as those of any follower do.
     pub fn is_spare(&self) -> bool {
         let view = self.view();
         let me = view.members().get(self.member.id.0);
@@ -282,8 +285,8 @@ impl Host {
         is_full_member && self.group.board.with_membership(has_enough)
     }
 
-    /// True while this member does not vote on another keyspace than the default one, unless it is a read replica that has the data. Such a member joins the
-    /// keyspace and may lack its data, or leaves it and does not get all writes.
+    /// True while this member does not vote on another keyspace than the default one, unless it is a read replica that
+    /// has the data. Such a member joins the keyspace and may lack its data, or leaves it and does not get all writes.
     pub fn joins_or_leaves(&self) -> bool {
         if self.group.id == GroupId(0) || !self.is_learner() {
             return false;
@@ -296,7 +299,8 @@ impl Host {
         !(is_chosen && applied.is_some_and(|applied| applied.contains(me)))
     }
 
-    /// True if this member's replica may answer for the keyspace: it has the data, gets all writes, and is not in quarantine.
+    /// True if this member's replica may answer for the keyspace: it has the data, gets all writes, and is not in
+    /// quarantine.
     pub fn can_serve(&self) -> bool {
         !self.joins_or_leaves() && !self.is_quarantined()
     }

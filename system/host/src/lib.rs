@@ -7,19 +7,25 @@
 //! |---|---|---|
 //! | core ([`core`]) | runs consensus; serves the sockets to the peers | the inbox, the next deadline, a socket |
 //! | log ([`log_writer`]) | writes and syncs the log | writes |
-//! | apply ([`group::apply`]) | applies the commands of group 0; sends responses and events | committed entries |
-//! | apply-others | does the same for all other groups | committed entries |
+//! | apply ([`group::apply`]) | applies the commands of group 0; sends responses and events | entries that a turn leaves |
+//! | apply-others | does the same for all other groups | the same |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
 //! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
 //! | replicas ([`replica_thread`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
 //! | ledgers ([`ledger`]) | runs the replicas of ledgers, and checks their signatures | the same |
 //!
-//! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
-//! the [`inbox`]. The core appends the command to the log, or forwards it to the leader. The log thread syncs
-//! it while the followers do the same, and the core commits it. The apply thread applies it, publishes a
-//! view, and responds.
+//! A thread that brings work for the core or for an apply thread does that work itself while the owner is idle
+//! ([`quorate_env::Lent`]). So a request that is alone wakes few threads, and a busy member uses all of them.
 //!
-//! A linearizable read takes a read index from the core, which all reads of a turn share. The read waits at
+//! The path of a write: the client's thread encodes and numbers the command ([`pending`]) and puts it into
+//! the [`inbox`]. A turn of the core appends the command to the log, or forwards it to the leader. The log thread
+//! syncs it while the followers do the same. The turn that commits it also applies it, publishes a view, and
+//! responds. Large commands and large batches go to the apply thread.
+//!
+//! Under load, the commands of all groups leave in common batches ([`batching`]). Followers that no answer waits for
+//! get their entries a few milliseconds later, and sync less often ([`pacing`]).
+//!
+//! A linearizable read takes a read index from the core, which all reads of a batch share. The read waits at
 //! the [`read_barrier`] until this member has applied that index, and then reads a view on its own thread. A
 //! serializable read reads the newest view at once.
 //!
@@ -58,8 +64,7 @@
 //! - **Disk and descriptors.** Writes that add data pass `full_disks.rs`. `descriptors.rs` divides the limit of open
 //!   files.
 //!
-//! Deliberately absent: retries of a failed sync, sleeping to make batches larger, and locks held during
-//! a wait.
+//! Deliberately absent: retries of a failed sync, delays of a request that is alone, and locks held during a wait.
 
 #![forbid(unsafe_code)]
 #![cfg_attr(test, allow(clippy::disallowed_methods, clippy::disallowed_types))]
@@ -67,6 +72,7 @@
 mod accept;
 mod audit;
 pub mod backup;
+mod batching;
 mod bulk;
 mod catalogue;
 mod catalogue_signal;
@@ -74,6 +80,7 @@ mod clock;
 mod compare;
 mod compare_peers;
 mod core;
+mod core_thread;
 mod cut;
 mod deleted_names;
 mod deprecated;
@@ -104,6 +111,7 @@ pub mod mutants;
 pub mod offline;
 mod open;
 mod options;
+mod pacing;
 mod peers;
 mod pending;
 mod quarantine;

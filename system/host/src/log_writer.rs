@@ -94,11 +94,16 @@ impl LogQueue {
         self.state.post(|state| state.removed.push(group));
     }
 
+    /// True while too many bytes are in flight.
+    pub fn is_full(&self) -> bool {
+        self.state.lock().bytes >= MAX_QUEUED_BYTES
+    }
+
     /// Waits while too many bytes are in flight.
     pub async fn wait_for_space(&self) {
         loop {
             let space = self.space.notified();
-            if self.state.lock().bytes < MAX_QUEUED_BYTES {
+            if !self.is_full() {
                 return;
             }
             space.await;
@@ -285,10 +290,8 @@ fn persist(
             log.sync()?;
         }
         stats.log_sync.observe(begun.elapsed());
-        if let Some(last) = last.filter(|_| waits) {
-            inbox.push(Input::Durable(last));
-        }
         services.journaled(durable);
+        inbox.deliver(last.filter(|_| waits).map(Input::Durable));
     }
     Ok(())
 }

@@ -8,12 +8,12 @@ use quorate_node::GroupId;
 use quorate_wire::hello::Purpose;
 use quorate_wire::peer::put_framed;
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 /// No connection is opened before the first message.
 #[derive(Default)]
-pub struct ReplicaLinks(BTreeMap<NodeId, (Peer, Rc<Link>, JoinHandle<()>)>);
+pub struct ReplicaLinks(BTreeMap<NodeId, (Peer, Arc<Link>, JoinHandle<()>)>);
 
 impl ReplicaLinks {
     /// Adds a message of a group, with the sender's cut, for the next flush.

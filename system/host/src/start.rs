@@ -4,7 +4,8 @@ use crate::accept::{self, Acceptor};
 use crate::catalogue;
 use crate::clock::{CautiousClock, Clock};
 use crate::compare_peers::Responder;
-use crate::core::{Core, CoreLinks, LinkContext};
+use crate::core::CoreLinks;
+use crate::core_thread::{self, Connector};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
 use crate::group::apply::ApplyQueue;
@@ -350,7 +351,7 @@ async fn run_core(plan: CorePlan, admitted: oneshot::Sender<Result<(), String>>)
     let node = Node::new(groups.into_iter().map(strong).collect());
     if admitted.send(Ok(())).is_ok() {
         quorate_env::spawn_local(crate::gossip_task::run(services, acceptor, gossiped));
-        let link_context = LinkContext { identity, known };
-        Core::new(node, shared, peer_set, link_context).run().await;
+        let (stats, fatal) = (shared.stats.clone(), shared.fatal.clone());
+        core_thread::run(node, shared, Connector { identity, known, peer_set, stats, fatal }).await;
     }
 }

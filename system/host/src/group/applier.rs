@@ -1,8 +1,8 @@
 //! Applies the committed entries of one group.
 //!
 //! All entries that are committed are applied as one batch. Then one view is published, and only then come the
-//! responses: a client that has the response to its write also reads the write. Between batches there are small steps of a
-//! compaction, and the core is told up to which log index the state is durable.
+//! responses: a client that has the response to its write also reads the write. Between batches there are small steps
+//! of a compaction, and the core is told up to which log index the state is durable.
 
 use super::apply::Replacement;
 use crate::Failure;
@@ -16,7 +16,7 @@ use quorate_storage::engine::LsmEngine;
 use quorate_store::proposal::Proposal;
 use quorate_store::{
     Action, Applier, CutReader, Engine, EngineError, Fingerprints, KeyspaceChange, MemberChange,
-    Members, Outcome,
+    Members, Outcome, TxnOp,
 };
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -24,6 +24,12 @@ use std::time::Duration;
 
 /// Most entries applied before a view is published, so that reads and responses do not wait long.
 const MAX_BATCH: usize = 2_048;
+
+/// A larger batch is worth the wake-up of the apply thread, and then the core can go on meanwhile.
+const MAX_QUICK_BATCH: usize = 64;
+
+/// The size of the largest entry that the core applies itself.
+const MAX_QUICK_BYTES: usize = 4 << 10;
 
 /// A state that has not changed for this long is made durable, so that a restart replays little.
 const QUIET_SYNC: Duration = Duration::from_secs(10);
@@ -46,6 +52,31 @@ pub struct GroupApplier {
 fn is_promotion(action: &Action) -> bool {
     let Action::Member(action) = action else { return false };
     matches!(action.change, MemberChange::Promote { .. })
+}
+
+/// True for a short command that names each key that it touches. Its work does not depend on the size of the state.
+fn is_small(entry: &Entry, command: Option<&Proposal>) -> bool {
+    let action = command.and_then(|command| command.effect.action());
+    entry.payload.len() <= MAX_QUICK_BYTES && action.is_some_and(names_its_keys)
+}
+
+fn names_its_keys(action: &Action) -> bool {
+    let is_single = |operation: &TxnOp| match operation {
+        TxnOp::Put(_) => true,
+        TxnOp::Range(range) => range.range.is_single(),
+        TxnOp::Delete(delete) => delete.range.is_single(),
+        TxnOp::Txn(_) => false,
+    };
+    match action {
+        Action::Put(_) | Action::LeaseGrant { .. } => true,
+        Action::Delete(delete) => delete.range.is_single(),
+        Action::Txn(txn) => {
+            txn.compares.iter().all(|compare| compare.range.is_single())
+                && txn.success.iter().chain(&txn.failure).all(is_single)
+        }
+        Action::Once(once) => names_its_keys(&once.action),
+        _others => false,
+    }
 }
 
 impl GroupApplier {
@@ -84,15 +115,24 @@ impl GroupApplier {
     }
 
     /// Applies committed entries, in batches.
-    pub fn apply_all(&mut self, entries: Vec<Entry>) -> Result<(), EngineError> {
-        let mut entries = entries.into_iter();
-        loop {
-            let batch: Vec<Entry> = entries.by_ref().take(MAX_BATCH).collect();
-            if batch.is_empty() {
-                return Ok(());
-            }
-            self.apply(batch)?;
+    pub fn apply_all(&mut self, entries: &[Entry]) -> Result<(), EngineError> {
+        entries.chunks(MAX_BATCH).try_for_each(|batch| self.apply(batch, None).map(drop))
+    }
+
+    /// Applies the first entries as long as they are small and there is time, and never waits for a flush. Returns
+    /// their number.
+    pub fn apply_quickly(
+        &mut self,
+        entries: &[Entry],
+        until: Instant,
+    ) -> Result<usize, EngineError> {
+        if entries.len() > MAX_QUICK_BATCH || self.applier.engine().is_behind() {
+            return Ok(0);
         }
+        self.applier.engine_mut().allow_pauses(false);
+        let applied = self.apply(entries, Some(until));
+        self.applier.engine_mut().allow_pauses(true);
+        applied
     }
 
     /// Does what is due in an idle group too.
@@ -113,18 +153,27 @@ impl GroupApplier {
         view.swept() < view.compacted()
     }
 
-    fn apply(&mut self, batch: Vec<Entry>) -> Result<(), EngineError> {
+    fn apply(&mut self, batch: &[Entry], until: Option<Instant>) -> Result<usize, EngineError> {
         let begun = Instant::now();
-        let last = batch.last().expect("a batch has entries").index;
-        let entries = batch.len();
-        let mut leases = Vec::new();
-        let mut answers = Vec::with_capacity(entries);
+        let (mut entries, mut leases, mut answers) = (0, Vec::new(), Vec::new());
         for entry in batch {
-            self.apply_one(&entry, &mut leases, &mut answers)?;
+            let membership = Membership::of_payload(&entry.payload);
+            let command = if membership.is_none() { decode(entry)? } else { None };
+            if let Some(until) = until
+                && !(is_small(entry, command.as_ref()) && Instant::now() < until)
+            {
+                break;
+            }
+            match membership {
+                Some(it) => self.applier.configure(entry.index, entry.term, &it.encode())?,
+                None => self.apply_one(entry, command, &mut leases, &mut answers)?,
+            }
+            entries += 1;
             if self.applier.engine().wants_publish() {
                 self.publish()?;
             }
         }
+        let Some(last) = batch[..entries].last().map(|entry| entry.index) else { return Ok(0) };
         self.publish()?;
         self.report_members();
         // The core is told first: a question about a lease that a client asks after its grant must find the lease.
@@ -155,19 +204,16 @@ impl GroupApplier {
                 );
             }
         }
-        Ok(())
+        Ok(entries)
     }
 
     fn apply_one(
         &mut self,
         entry: &Entry,
+        command: Option<Proposal>,
         leases: &mut Vec<LeaseChange>,
         answers: &mut Vec<(u64, Outcome)>,
     ) -> Result<(), EngineError> {
-        if let Some(membership) = Membership::of_payload(&entry.payload) {
-            return self.applier.configure(entry.index, entry.term, &membership.encode());
-        }
-        let command = decode(entry)?;
         let outcome = self.applier.apply_proposal(entry.index, entry.term, command.as_ref())?;
         let (Some(command), Some(outcome)) = (command, outcome) else { return Ok(()) };
         let is_ours = command.id.origin == self.group.pending.origin();
@@ -193,7 +239,8 @@ impl GroupApplier {
         Ok(())
     }
 
-    /// Pins the state after the first entry for a cut. The member learns the cut before any client can see a later write.
+    /// Pins the state after the first entry for a cut. The member learns the cut before any client can see a later
+    /// write.
     fn pin(&mut self, cut: u64, reader: Option<CutReader>) -> Result<(), EngineError> {
         self.services.cuts.note(cut, reader);
         if cut > self.group.pins.recorded() {
@@ -312,8 +359,8 @@ impl GroupApplier {
         Ok(())
     }
 
-    /// Fails the waiting commands of local clients whose effects are in the received state. Their responses are not in it, so
-    /// each client is told that the outcome is unknown. The other commands go on.
+    /// Fails the waiting commands of local clients whose effects are in the received state. Their responses are not in
+    /// it, so each client is told that the outcome is unknown. The other commands go on.
     fn fail_pending(&self) {
         let pending = &self.group.pending;
         let is_applied = |seq| self.applier.has_applied(pending.origin(), seq);

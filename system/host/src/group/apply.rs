@@ -1,18 +1,20 @@
 //! The apply threads: turn committed log entries into state, responses and watch events.
 //!
-//! One thread serves group 0 and another one all other groups, so that a flood in a keyspace does not delay the catalogue. [`GroupApplier`] does the work
-//! for one group.
+//! One thread serves group 0 and another one all other groups, so that a flood in a keyspace does not delay the
+//! catalogue. [`GroupApplier`] does the work for one group.
+//!
+//! While a thread has nothing to do, the core applies small commands itself, which costs less than to wake the thread.
 
 use super::applier::GroupApplier;
 use crate::shared::Services;
 use quorate_env::Instant;
-use quorate_env::{Mailbox, Next, Thread, Worker};
+use quorate_env::{Lent, Mailbox, Next, Thread, Worker};
 use quorate_node::GroupId;
 use quorate_raft::{Entry, SnapshotMeta};
 use quorate_storage::engine::OpenGeneration;
 use quorate_store::EngineError;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 /// How long the thread sleeps when no entry is committed.
@@ -42,11 +44,18 @@ struct Queue {
     stop: bool,
 }
 
+impl Queue {
+    fn is_empty(&self) -> bool {
+        self.opened.is_empty() && self.closed.is_empty() && self.work.is_empty() && !self.stop
+    }
+}
+
 /// What waits to be applied. Bounded, because consensus hands out only so many entries before it is told that they were
 /// applied.
 #[derive(Default)]
 pub struct ApplyQueue {
     queue: Arc<Mailbox<Queue>>,
+    thread: OnceLock<Weak<Lent<ApplyThread>>>,
 }
 
 impl ApplyQueue {
@@ -63,8 +72,17 @@ impl ApplyQueue {
         });
     }
 
-    /// Adds committed entries.
-    pub fn push(&self, group: GroupId, mut entries: Vec<Entry>) {
+    /// Applies committed entries. The caller does as much as is quick, up to a time; the thread does the rest.
+    pub fn apply(&self, group: GroupId, mut entries: Vec<Entry>, until: Instant) {
+        if let Some(thread) = self.thread.get().and_then(Weak::upgrade)
+            && let Some(mut thread) = thread.borrow()
+            && self.queue.lock().is_empty()
+        {
+            entries.drain(..thread.apply_quickly(group, &entries, until));
+        }
+        if entries.is_empty() {
+            return;
+        }
         self.queue.post(|queue| {
             let work = queue.work.entry(group).or_default();
             if work.entries.is_empty() {
@@ -100,7 +118,9 @@ impl ApplyQueue {
             sweeping: BTreeSet::new(),
             tended_at: Instant::now(),
         };
-        quorate_env::worker(name, self.queue.clone(), thread)
+        let thread = Arc::new(Lent::new(thread));
+        self.thread.get_or_init(|| Arc::downgrade(&thread));
+        quorate_env::worker(name, self.queue.clone(), Owner(thread))
     }
 }
 
@@ -114,7 +134,20 @@ struct ApplyThread {
     tended_at: Instant,
 }
 
-impl Worker for ApplyThread {
+struct Owner(Arc<Lent<ApplyThread>>);
+
+impl Worker for Owner {
+    fn step(&mut self) -> Next {
+        let mut thread = self.0.own();
+        let next = thread.step();
+        if next == Next::End {
+            thread.groups.clear();
+        }
+        next
+    }
+}
+
+impl ApplyThread {
     fn step(&mut self) -> Next {
         let queue = std::mem::take(&mut *self.queue.lock());
         let stop = queue.stop;
@@ -124,9 +157,17 @@ impl Worker for ApplyThread {
             Ok(()) | Err(()) => Next::End,
         }
     }
-}
 
-impl ApplyThread {
+    /// Returns how many of the entries need no further work.
+    fn apply_quickly(&mut self, id: GroupId, entries: &[Entry], until: Instant) -> usize {
+        let Some(group) = self.groups.get_mut(&id) else { return 0 };
+        group.apply_quickly(entries, until).unwrap_or_else(|error| {
+            self.services.fatal.stop(error.to_string());
+            self.groups.remove(&id);
+            entries.len()
+        })
+    }
+
     fn serve(&mut self, Queue { opened, closed, work, .. }: Queue) -> Result<(), EngineError> {
         let ApplyThread { groups, sweeping, services, .. } = self;
         for mut group in opened {
@@ -136,7 +177,7 @@ impl ApplyThread {
         }
         for (id, Work { entries, replacement, sync }) in work {
             let Some(group) = groups.get_mut(&id) else { continue };
-            group.apply_all(entries)?;
+            group.apply_all(&entries)?;
             if let Some(replacement) = replacement {
                 group.replace(replacement)?;
             }

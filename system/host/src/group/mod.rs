@@ -16,8 +16,9 @@ use crate::status::StatusBoard;
 use applier::GroupApplier;
 use apply::ApplyQueue;
 use arc_swap::ArcSwap;
+use quorate_base::Input;
 use quorate_env::Instant;
-use quorate_node::{GroupId, Request};
+use quorate_node::{GroupId, Request, Tagged};
 use quorate_raft::{LogId, Membership, Restored};
 use quorate_storage::DurableState;
 use quorate_storage::engine::{Generations, LsmEngine, Options, Resources};
@@ -76,6 +77,11 @@ impl Group {
     /// Sends the core a request for this group.
     pub fn request(&self, body: Request) {
         self.inbox.request(self.id, body);
+    }
+
+    /// The same for a request that a client waits for. The caller may run the core's turn, so it must hold no lock.
+    pub fn request_at_once(&self, body: Request) {
+        self.inbox.deliver([Input::Request(Tagged { group: self.id, body })]);
     }
 
     /// The same without waking the core, which reads the request at its next turn: at the latest at its next deadline.
@@ -169,7 +175,8 @@ impl OpenState {
         DurableState { applied: self.applier.applied(), config, initial: initial.clone() }
     }
 
-    /// Makes a group of it, and the part that belongs to the apply thread. No process of the cluster may ever have used this `origin`.
+    /// Makes a group of it, and the part that belongs to the apply thread. No process of the cluster may ever have used
+    /// this `origin`.
     ///
     /// # Errors
     /// When the engine fails.

@@ -8,11 +8,10 @@ use bytes::BytesMut;
 use quorate_node::{Message, Tagged};
 use quorate_wire::hello::{Answer, Purpose, get_answer, put_hello};
 use quorate_wire::peer::{put_frame, put_framed};
-use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
-use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWriteExt, ReadBuf};
@@ -26,87 +25,89 @@ const MAX_BUFFERED: usize = 64 << 20;
 /// Least and most time between attempts to connect.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
 
-/// An outgoing connection that reconnects by itself.
+/// An outgoing connection that reconnects by itself. Any thread may send on it.
 pub struct Link {
     peer: Peer,
     purpose: Purpose,
-    stream: RefCell<Option<PeerStream>>,
-    buffer: RefCell<BytesMut>,
+    state: Mutex<State>,
     /// Signalled when the socket did not take the whole buffer, or the connection failed.
     blocked: Notify,
-    broken: Cell<bool>,
-    /// A task waits until the socket takes more bytes, and then writes them.
-    waiting: Cell<bool>,
     stats: Arc<PeerStats>,
+}
+
+#[derive(Default)]
+struct State {
+    stream: Option<PeerStream>,
+    buffer: BytesMut,
+    is_broken: bool,
+    /// A task waits until the socket takes more bytes, and then writes them.
+    is_waiting: bool,
 }
 
 impl Link {
     /// Creates a link without a connection; [`run`](Link::run) connects it.
-    pub fn new(peer: Peer, purpose: Purpose, stats: Arc<PeerStats>) -> Rc<Link> {
-        Rc::new(Link {
-            peer,
-            purpose,
-            stream: RefCell::new(None),
-            buffer: RefCell::new(BytesMut::new()),
-            blocked: Notify::new(),
-            broken: Cell::new(false),
-            waiting: Cell::new(false),
-            stats,
-        })
+    pub fn new(peer: Peer, purpose: Purpose, stats: Arc<PeerStats>) -> Arc<Link> {
+        Arc::new(Link { peer, purpose, state: Mutex::default(), blocked: Notify::new(), stats })
     }
 
-    /// Adds a message to the buffer for the next flush. Without a connection the message is lost, unless the link is for leaderless keyspaces or gossip: then it waits
-    /// for the end of the next attempt to connect. Otherwise the first requests after a start would wait for answers that never come.
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("no holder of this lock panics")
+    }
+
+    /// Adds a message to the buffer for the next flush. Without a connection the message is lost, unless the link is
+    /// for leaderless keyspaces or gossip: then it waits for the end of the next attempt to connect. Otherwise the
+    /// first requests after a start would wait for answers that never come.
     pub fn queue(&self, message: &Tagged<Message>) {
         self.queue_with(|buffer| put_frame(buffer, message));
     }
 
     /// The same for a frame that `put` appends.
     pub fn queue_with(&self, put: impl FnOnce(&mut BytesMut)) {
-        let mut buffer = self.buffer.borrow_mut();
-        let is_kept = matches!(self.purpose, Purpose::Replicas | Purpose::Gossip)
-            || self.stream.borrow().is_some();
-        if is_kept && buffer.len() < MAX_BUFFERED {
-            put(&mut buffer);
+        let mut state = self.state();
+        let is_kept =
+            matches!(self.purpose, Purpose::Replicas | Purpose::Gossip) || state.stream.is_some();
+        if is_kept && state.buffer.len() < MAX_BUFFERED {
+            put(&mut state.buffer);
         } else {
             self.stats.lost.count();
         }
     }
 
+    /// The number of bytes in the buffer.
+    pub fn buffered(&self) -> usize {
+        self.state().buffer.len()
+    }
+
     /// Writes the buffer to the socket, as far as the socket takes it.
     pub fn flush(&self) {
+        let mut state = self.state();
         // While the socket is full, the waiting task writes. A write here could take its wake-up away.
-        if self.waiting.get() || self.buffer.borrow().is_empty() {
-            return;
-        }
-        if self.poll_flush(&mut Context::from_waker(Waker::noop())).is_pending() {
-            self.waiting.set(true);
+        if !state.is_waiting
+            && !state.buffer.is_empty()
+            && self.poll_flush(&mut state, &mut Context::from_waker(Waker::noop())).is_pending()
+        {
             self.blocked.notify_one();
         }
     }
 
     /// Writes until the buffer is empty or the connection fails.
-    fn poll_flush(&self, context: &mut Context<'_>) -> Poll<()> {
-        let (mut buffer, mut stream) = (self.buffer.borrow_mut(), self.stream.borrow_mut());
-        let Some(stream) = stream.as_mut() else { return Poll::Ready(()) };
-        let before = buffer.len();
-        let sent = poll_send(stream, &mut buffer, context);
-        self.stats.sent_bytes.add((before - buffer.len()) as u64);
-        match sent {
-            Poll::Pending => Poll::Pending,
-            Poll::Ready(Ok(())) => Poll::Ready(()),
-            Poll::Ready(Err(_)) => {
-                self.broken.set(true);
-                self.blocked.notify_one();
-                Poll::Ready(())
-            }
+    fn poll_flush(&self, state: &mut State, context: &mut Context<'_>) -> Poll<()> {
+        let Some(stream) = state.stream.as_mut() else { return Poll::Ready(()) };
+        let before = state.buffer.len();
+        let sent = poll_send(stream, &mut state.buffer, context);
+        self.stats.sent_bytes.add((before - state.buffer.len()) as u64);
+        state.is_waiting = sent.is_pending();
+        if let Poll::Ready(Err(_)) = sent {
+            state.is_broken = true;
+            self.blocked.notify_one();
         }
+        sent.map(drop)
     }
 
     /// Resolves when the peer has closed the connection. Peers send nothing on it after the greeting.
     fn poll_end(&self, context: &mut Context<'_>) -> Poll<()> {
-        let mut stream = self.stream.borrow_mut();
-        let Some(stream) = stream.as_mut() else { return Poll::Ready(()) };
+        let mut state = self.state();
+        let Some(stream) = state.stream.as_mut() else { return Poll::Ready(()) };
         let mut nothing = [0u8; 64];
         loop {
             let mut nothing = ReadBuf::new(&mut nothing);
@@ -120,16 +121,16 @@ impl Link {
 
     /// True from a failure until the next connection.
     pub fn has_failed(&self) -> bool {
-        self.broken.get()
+        self.state().is_broken
     }
 
     /// True while there is a connection.
     pub fn is_connected(&self) -> bool {
-        self.stream.borrow().is_some()
+        self.state().stream.is_some()
     }
 
     /// Connects, and reconnects after every failure, until the core ends.
-    pub async fn run(self: Rc<Self>, identity: Identity, known: Arc<KnownPeers>, fatal: Fatal) {
+    pub async fn run(self: Arc<Self>, identity: Identity, known: Arc<KnownPeers>, fatal: Fatal) {
         let mut backoff = BACKOFF.0;
         let mut last_trouble = String::new();
         loop {
@@ -148,8 +149,7 @@ impl Link {
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no answer".to_owned(),
             };
-            self.buffer.borrow_mut().clear();
-            self.broken.set(true);
+            *self.state() = State { is_broken: true, ..State::default() };
             if trouble != last_trouble {
                 warn!(peer = %self.peer.name, purpose = ?self.purpose, "not connected: {trouble}");
                 last_trouble = trouble;
@@ -177,28 +177,21 @@ impl Link {
 
     /// Uses a connection until it ends.
     async fn use_connection(&self, stream: PeerStream) {
-        *self.stream.borrow_mut() = Some(stream);
-        self.broken.set(false);
-        self.waiting.set(false);
+        {
+            let mut state = self.state();
+            (state.stream, state.is_broken) = (Some(stream), false);
+        }
         self.flush();
-        loop {
+        while !self.has_failed() {
             tokio::select! {
                 biased;
-                () = self.blocked.notified() => {
-                    if self.broken.get() {
-                        break;
-                    }
+                () = self.blocked.notified() => if !self.has_failed() {
                     // If the connection ends meanwhile, the write fails.
-                    std::future::poll_fn(|context| self.poll_flush(context)).await;
-                    self.waiting.set(false);
-                    if self.broken.get() {
-                        break;
-                    }
-                }
-                () = std::future::poll_fn(|context| self.poll_end(context)) => break,
+                    poll_fn(|context| self.poll_flush(&mut self.state(), context)).await;
+                },
+                () = poll_fn(|context| self.poll_end(context)) => break,
             }
         }
-        *self.stream.borrow_mut() = None;
     }
 }
 
