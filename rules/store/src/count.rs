@@ -80,6 +80,12 @@ impl CountIndex {
         &self.chunks[place.chunk].starts[place.bucket]
     }
 
+    /// The end of the first bucket of `[from, to)`, if the range goes on behind it.
+    pub fn border(&self, from: &[u8], to: Option<&[u8]>) -> Option<&Bytes> {
+        let border = self.start(self.next(self.find(from))?);
+        to.is_none_or(|to| border[..] < *to).then_some(border)
+    }
+
     /// The number and size of the keys in a bucket.
     pub fn bucket(&self, place: Place) -> Sum {
         self.chunks[place.chunk].sums[place.bucket]
@@ -206,10 +212,21 @@ impl CountIndex {
         if let Some((first, end)) = whole {
             sum += self.sum(first, end);
         }
-        if let Some(tail) = tail {
-            sum += self.walk(engine, tail, to, u64::MAX)?;
+        if let Some(to) = to.filter(|to| tail.is_some_and(|tail| tail < *to)) {
+            sum += self.before(engine, to)?;
         }
         Ok(sum)
+    }
+
+    /// The exact sum of the keys before `to` in its bucket. The end of a prefix is often the end of a bucket's keys
+    /// too.
+    fn before<R: EngineRead>(&self, engine: &R, to: &[u8]) -> Result<Sum, EngineError> {
+        let place = self.find(to);
+        let end = self.next(place).map(|next| &self.start(next)[..]);
+        match self.walk(engine, to, end, 1)?.keys {
+            0 => Ok(self.bucket(place)),
+            _some => walk(engine, self.start(place), Some(to), u64::MAX),
+        }
     }
 
     /// The exact sum of the first `limit` keys of `[from, to)`. The range must hold more than

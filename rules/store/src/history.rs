@@ -4,9 +4,10 @@
 //! `r`, or the first version in its history that ended after `r`, if that began at or before `r`.
 //! Both cannot be true: the history of a key ends where its newest version begins, or earlier.
 
+use crate::KeyValue;
 use crate::engine::{EngineError, EngineRead, Pair};
 use crate::layout::{self, CURRENT, HISTORY, Header};
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use std::cmp::Ordering;
 
 /// A key with the record of one of its versions.
@@ -17,8 +18,17 @@ pub(crate) struct Version {
 }
 
 impl Version {
-    pub fn value(&self) -> Bytes {
-        self.record.slice(layout::HEADER..)
+    pub fn into_key_value(self) -> KeyValue {
+        let Version { key, header, record: mut value } = self;
+        value.advance(layout::HEADER);
+        KeyValue {
+            key,
+            value,
+            create_revision: header.create,
+            mod_revision: header.begun.revision,
+            version: header.version,
+            lease: header.lease,
+        }
     }
 }
 
@@ -27,8 +37,9 @@ pub(crate) type Versions<'a> =
     Box<dyn DoubleEndedIterator<Item = Result<Version, EngineError>> + 'a>;
 
 fn current_version(pair: Pair) -> Result<Version, EngineError> {
-    let (key, record) = pair?;
-    Ok(Version { key: key.slice(1..), header: Header::read(&record)?, record })
+    let (mut key, record) = pair?;
+    key.advance(1);
+    Ok(Version { key, header: Header::read(&record)?, record })
 }
 
 /// The engine keys that bound the newest versions of the user keys `[from, to)`.

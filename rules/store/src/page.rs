@@ -6,7 +6,7 @@
 
 use crate::engine::EngineRead;
 use crate::history::Version;
-use crate::reader::{self, ReadError, Reader};
+use crate::reader::{ReadError, Reader};
 use crate::view::View;
 use crate::{EngineError, KeyRange, KeyValue};
 
@@ -73,7 +73,7 @@ fn fill(
             page.more = true;
             break;
         }
-        let pair = reader::key_value(&version);
+        let pair = version.into_key_value();
         page.bytes += pair.key.len() + pair.value.len();
         page.kvs.push(pair);
     }

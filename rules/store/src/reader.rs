@@ -93,18 +93,6 @@ const READ_FACTOR: u64 = 4;
 /// The approximate cost of reading one entry of the log of changes, in bytes of pairs.
 const CHANGE_BYTES: u64 = 64;
 
-pub(crate) fn key_value(version: &Version) -> KeyValue {
-    let header = version.header;
-    KeyValue {
-        key: version.key.clone(),
-        value: version.value(),
-        create_revision: header.create,
-        mod_revision: header.begun.revision,
-        version: header.version,
-        lease: header.lease,
-    }
-}
-
 impl Range {
     /// Removes the values if `keys_only` is set.
     pub fn leave_out(&self, kvs: &mut [KeyValue]) {
@@ -176,7 +164,8 @@ impl<'a, R: EngineRead> Reader<'a, R> {
         let mut answer = if ask.range.is_single() {
             let found = self.one(&ask.range.key, ask.revision)?;
             let count = i64::from(found.is_some());
-            let kvs = found.iter().map(key_value).filter(|kv| passes(ask, kv)).collect();
+            let kvs =
+                Vec::from_iter(found.map(Version::into_key_value).filter(|kv| passes(ask, kv)));
             RangeAnswer { kvs, more: false, count }
         } else {
             match self.collect(ask, max_bytes)? {
@@ -204,19 +193,24 @@ impl<'a, R: EngineRead> Reader<'a, R> {
         };
         let enough = if enough > 0 { (enough as usize).saturating_add(1) } else { usize::MAX };
         let backwards = by_key && ask.order == SortOrder::Descend;
-        let versions = self.versions(&ask.range, ask.revision, backwards);
+        let mut versions = self.versions(&ask.range, ask.revision, backwards);
+        // The keys of the first bucket are counted on the way, so that the count need not read them again.
+        let (from, to) = bounds(&ask.range);
+        let is_direct = !backwards && !self.hides_records && !self.is_old(ask.revision);
+        let border = self.counts.border(from, to).filter(|_| is_direct);
+        let is_before = |version: &Version| border.is_some_and(|border| version.key < *border);
         // Values are only kept when they are returned or sorted by.
         let without_values = ask.keys_only && ask.target != SortTarget::Value;
         let (mut kvs, mut seen, mut bytes, mut read) = (Vec::new(), 0, 0, 0u64);
-        let mut all_seen = true;
-        for version in versions {
+        let (mut all_seen, mut before) = (true, 0);
+        for version in versions.by_ref() {
             let version = version?;
-            seen += 1;
+            (seen, before) = (seen + 1, before + i64::from(is_before(&version)));
             read += version.record.len() as u64;
             if read / READ_FACTOR > max_bytes {
                 return Ok(UpTo::More { pairs: kvs.len() as u64, bytes });
             }
-            let mut kv = key_value(&version);
+            let mut kv = version.into_key_value();
             if passes(ask, &kv) {
                 if without_values {
                     kv.value = Bytes::new();
@@ -232,7 +226,18 @@ impl<'a, R: EngineRead> Reader<'a, R> {
                 }
             }
         }
-        let count = if all_seen { seen } else { self.count(&ask.range, ask.revision)? };
+        let count = match border {
+            _ if all_seen => seen,
+            None => self.count(&ask.range, ask.revision)?,
+            Some(border) => {
+                while before == seen
+                    && versions.next().transpose()?.is_some_and(|it| is_before(&it))
+                {
+                    (seen, before) = (seen + 1, before + 1);
+                }
+                before + self.counts.measure(self.engine, border, to)?.keys as i64
+            }
+        };
         Ok(UpTo::Whole(RangeAnswer { kvs, more: false, count }))
     }
 

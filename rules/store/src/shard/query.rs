@@ -8,8 +8,9 @@ use super::{
     between,
 };
 use crate::engine::{EngineError, EngineRead};
+use crate::history::Version;
 use crate::layout::{Kind, Stamp};
-use crate::reader::{ReadError, Reader, UpTo, bounds, key_value};
+use crate::reader::{ReadError, Reader, UpTo, bounds};
 use crate::{
     CompareResult, CompareTarget, Event, KeyRange, KeyValue, StoreError, Txn, View, history,
     validate,
@@ -30,7 +31,8 @@ pub type LogPosition = (i64, u32);
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 #[allow(missing_docs)]
 pub enum Query {
-    /// Runs a transaction without writes whose keys are all in this shard. If it reads one key, it can ignore the intents from `before` on.
+    /// Runs a transaction without writes whose keys are all in this shard. If it reads one key, it can ignore the
+    /// intents from `before` on.
     Read { txn: Txn, before: Option<Serial> },
     /// Votes on a part without writes, and takes no locks.
     Collect(Part),
@@ -86,7 +88,8 @@ pub struct Status {
 }
 
 impl<R: EngineRead> Reader<'_, R> {
-    /// Refuses a part that requires an old version of a key. A key never gets a version twice, so no lock can change this result.
+    /// Refuses a part that requires an old version of a key. A key never gets a version twice, so no lock can change
+    /// this result.
     ///
     /// Under contention most transactions are outdated. If they took locks, they would hold up those that can commit.
     pub(super) fn check_required(&self, shard: &Shard, part: &Part) -> Result<(), ReadError> {
@@ -158,7 +161,8 @@ impl<V: EngineRead> View<V> {
             return Ok(Reply::Gone);
         }
         let (shard, locks) = (self.shard(), Lock::of_txn(txn));
-        // The read takes effect before transactions that were prepared after it began. With several keys, it could see one of them and miss an earlier one.
+        // The read takes effect before transactions that were prepared after it began. With several keys, it could see
+        // one of them and miss an earlier one.
         let before = before.filter(|_| matches!(&locks[..], [one] if one.range.is_single()));
         if !mutant!(SHARD_966_READ_IGNORES_LOCKS) {
             shard.check_locks(&locks, before, false)?;
@@ -246,7 +250,7 @@ impl<V: EngineRead> View<V> {
                 let delete = change.kind == Kind::Delete;
                 let put = if delete { None } else { reader.one(&key, mod_revision)? };
                 let deleted = || KeyValue { key, mod_revision, ..KeyValue::default() };
-                let kv = put.as_ref().map_or_else(deleted, key_value);
+                let kv = put.map_or_else(deleted, Version::into_key_value);
                 bytes += kv.key.len() + kv.value.len();
                 changes.events.push(Event { delete, kv, prev: None });
             }
