@@ -67,17 +67,28 @@ impl Router {
         response
     }
 
-    async fn pass(&self, mut request: Request<Body>) -> Response<Body> {
+    /// Passes a call to its service. The boxes keep the future of a call to the default keyspace small.
+    async fn pass(&self, request: Request<Body>) -> Response<Body> {
+        if request.uri().path().starts_with(ledger::PATH) {
+            return Box::pin(ledger::serve(&self.keyspaces, request)).await;
+        }
+        match (Destination::of(&request), request.headers().contains_key(SESSION_METADATA)) {
+            (None, false) => services::serve(&self.keyspaces.default, &self.cluster, request).await,
+            (to, has_token) => Box::pin(self.pass_to(to, has_token, request)).await,
+        }
+    }
+
+    async fn pass_to(
+        &self,
+        destination: Option<Destination>,
+        has_token: bool,
+        mut request: Request<Body>,
+    ) -> Response<Body> {
         let service = &self.keyspaces.default;
-        let has_token = request.headers().contains_key(SESSION_METADATA);
         if has_token && request.uri().path().starts_with("/etcdserverpb.KV/") {
             return session::not_for_etcd().into_http();
         }
-        if request.uri().path().starts_with(ledger::PATH) {
-            // The box keeps the future of all other calls small.
-            return Box::pin(ledger::serve(&self.keyspaces, request)).await;
-        }
-        let target = match target::find(&self.keyspaces, Destination::of(&request)).await {
+        let target = match target::find(&self.keyspaces, destination).await {
             Ok(target) => target,
             Err(refusal) => return not_applied(&refusal),
         };
@@ -102,9 +113,8 @@ impl Router {
         let limit = self.keyspaces.default.limits.max_message_bytes();
         let answering = match target {
             Target::Replica(Replica::Here(service)) => {
-                let answered =
-                    service.while_open(services::serve(&service, &self.cluster, request)).await;
-                return answered.unwrap_or_else(Status::into_http);
+                let answer = std::pin::pin!(services::serve(&service, &self.cluster, request));
+                return service.while_open(answer).await.unwrap_or_else(Status::into_http);
             }
             Target::Replica(Replica::There(mut keeper)) => keeper.call(request),
             Target::Leaderless(data) => {

@@ -36,16 +36,29 @@ pub async fn authorize<N: Future<Output = Response<Body>>>(
 ) -> Response<Body> {
     let Some(rpc) = Rpc::of_path(request.uri().path()) else { return next(request).await };
     let admitted = identify(service, rpc, &mut request).await;
-    let Some(audit) = &service.audit else {
-        return match admitted {
-            Ok(()) => while_logged_in(service, rpc, request, next).await,
-            Err(refusal) => refusal.into_http(),
-        };
-    };
+    match (&service.audit, admitted) {
+        (None, Ok(())) => while_logged_in(service, rpc, request, next).await,
+        (None, Err(refusal)) => refusal.into_http(),
+        // Each box on the way of a call keeps the future of the usual call small.
+        (Some(audit), admitted) => {
+            Box::pin(audited(service, audit, (rpc, admitted), request, next)).await
+        }
+    }
+}
+
+/// Serves or refuses a call, and records it in the audit log.
+async fn audited<N: Future<Output = Response<Body>>>(
+    service: &Arc<Service>,
+    audit: &Arc<audit::Audit>,
+    (rpc, admitted): (Rpc, Result<(), Status>),
+    request: Request<Body>,
+    next: impl FnOnce(Request<Body>) -> N,
+) -> Response<Body> {
     let peer = request.extensions().get::<TcpConnectInfo>().and_then(|info| info.remote_addr);
     let known = request.extensions().get::<Known>();
     let user = known.and_then(Known::user).cloned();
-    // A certificate may name a user that does not exist. etcd's words for that are those of a misspelt name in a request.
+    // A certificate may name a user that does not exist. etcd's words for that are those of a misspelt name in a
+    // request.
     let is_unknown = user.is_some() && known.and_then(Known::login).is_none();
     let named = request.headers().get(KEYSPACE_METADATA);
     let named = named.filter(|_| keyspace::is_read_by(rpc.path()));
@@ -101,7 +114,7 @@ async fn identify(service: &Service, rpc: Rpc, request: &mut Request<Body>) -> R
     }
     let (mut known, mut admitted) = (Known::unchecked(request), Ok(()));
     if is_enabled {
-        known = service.identify_first(known).await;
+        known = Box::pin(service.identify_first(known)).await;
         admitted = admit(needs(rpc), &known, &service.view());
     }
     request.extensions_mut().insert(known);
@@ -123,8 +136,8 @@ fn admit(needs: Needs, known: &Known, view: &View) -> Result<(), Status> {
 
 /// Serves a call for as long as its caller's login lasts.
 ///
-/// No call takes a message after that. A long call is also ended, as if its client had gone away. Any other call runs to its
-/// end, so that its outcome is known: it may be the very call that changes the password.
+/// No call takes a message after that. A long call is also ended, as if its client had gone away. Any other call runs
+/// to its end, so that its outcome is known: it may be the very call that changes the password.
 async fn while_logged_in<N: Future<Output = Response<Body>>>(
     service: &Arc<Service>,
     rpc: Rpc,

@@ -213,7 +213,8 @@ impl Service {
         )))
     }
 
-    /// Identifies the history of this keyspace's data. It is 0 in a restored cluster whose builds are too old to choose a history id.
+    /// Identifies the history of this keyspace's data. It is 0 in a restored cluster whose builds are too old to choose
+    /// a history id.
     pub async fn history(&self) -> Result<u64, Status> {
         match self.host.agreed_history_id().await {
             // A keyspace that is deleted and created again has another group.
@@ -283,6 +284,6 @@ pub async fn await_release(
     holds: impl Fn(&View) -> bool,
 ) -> bool {
     let mut changes = host.shard_changes();
-    let waited = tokio::time::timeout(limit, changes.wait_for(|()| holds(&host.view()))).await;
-    waited.is_ok_and(|result| result.is_ok())
+    let waited = tokio::time::timeout(limit, changes.wait_for(|()| holds(&host.view())));
+    Box::pin(waited).await.is_ok_and(|result| result.is_ok())
 }

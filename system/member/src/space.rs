@@ -1,8 +1,9 @@
 //! Checks that a write fits into the quota and onto this member's disk.
 //!
 //! Every entry in the log must be applied. If that fills a member's disk, the member stops, and stops again after each
-//! restart. The member that receives a call therefore checks large writes before they are replicated. It measures only its
-//! own disk. A member whose disk is nearly full tells the others ([`report_full_disk`]), and raises the NOSPACE alarm.
+//! restart. The member that receives a call therefore checks large writes before they are replicated. It measures only
+//! its own disk. A member whose disk is nearly full tells the others ([`report_full_disk`]), and raises the NOSPACE
+//! alarm.
 
 use crate::errors;
 use crate::route::Route;
@@ -117,8 +118,8 @@ impl Space {
         Err(errors::no_space())
     }
 
-    /// Refuses a write that would fill the disk. A delete writes the deleted pairs again, into history, and a large delete
-    /// temporarily takes twice that space.
+    /// Refuses a write that would fill the disk. A delete writes the deleted pairs again, into history, and a large
+    /// delete temporarily takes twice that space.
     pub async fn check_room(&self, action: &Action, keyspace: &Host) -> Result<(), Status> {
         let free = self.free().unwrap_or(u64::MAX);
         if validate::cost(action) > 0 {
@@ -145,7 +146,7 @@ impl Space {
         let (member, kind) = (self.host.member_id(), AlarmKind::NoSpace);
         let alarm = Action::Alarm { raise: true, member, kind };
         let caller = self.host.myself();
-        self.host.propose(caller, alarm, self.max_request_bytes).await.is_ok()
+        Box::pin(self.host.propose(caller, alarm, self.max_request_bytes)).await.is_ok()
     }
 
     fn has_no_space_alarm(&self) -> bool {

@@ -83,7 +83,7 @@ impl Service {
         }
         // A member that has just started may have to wait for an election.
         let patience = self.confirmed.age().map_or(Duration::MAX, |_| PATIENCE);
-        match tokio::time::timeout(patience, self.ask_for_users()).await {
+        match Box::pin(tokio::time::timeout(patience, self.ask_for_users())).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => {
                 Err(not_applied(errors::users_outdated(self.limits.users_max_age)))

@@ -1,9 +1,9 @@
 //! Reserves memory for large responses before they are read from the store.
 //!
 //! A range is first read up to the size of a small response. If that is all, it is the response, at no further cost.
-//! Otherwise its size is measured, where that needs no read ([`View::measure`](quorate_store::View::measure)), or estimated
-//! from the sums in the state and the first pairs of the range. If the response turns out larger than the estimate, it
-//! reserves the rest late, and later requests wait.
+//! Otherwise its size is measured, where that needs no read ([`View::measure`](quorate_store::View::measure)), or
+//! estimated from the sums in the state and the first pairs of the range. If the response turns out larger than the
+//! estimate, it reserves the rest late, and later requests wait.
 //!
 //! A plain range, whose response is in the order of its keys, needs no more memory than
 //! [`RESERVED_BYTES`], however large it is: it is read while its client takes it. Ranges in another
@@ -42,14 +42,16 @@ pub enum Found {
     Small(RangeAnswer),
     /// The response is large and has reserved memory.
     Large(RangeAnswer, Option<Permit>),
-    /// The response is too large for memory. It was measured, and [`of_view`](crate::large::streamed_response::of_view) streams it.
+    /// The response is too large for memory. It was measured, and [`of_view`](crate::large::streamed_response::of_view)
+    /// streams it.
     Streamed(ResponseLength, Option<Permit>),
 }
 
 /// Memory that a pair takes besides its key and value.
 const OVERHEAD: u64 = 64;
 
-/// Reads of single keys in a transaction are weighed only if there are more than these, because weighing reads them once more.
+/// Reads of single keys in a transaction are weighed only if there are more than these, because weighing reads them
+/// once more.
 const UNWEIGHED_READS: u64 = 128;
 
 fn bytes_of(pairs: &[KeyValue]) -> u64 {
@@ -69,7 +71,7 @@ pub async fn range(
     whole: bool,
 ) -> Result<Found, Status> {
     if ask.is_plain() && !whole && is_surely_large(view, ask) {
-        return streamed(service, view, ask, RESERVED_BYTES).await;
+        return Box::pin(streamed(service, view, ask, RESERVED_BYTES)).await;
     }
     let counts = ask.count_only || ask.limit > 0;
     let tried = if counts && view.cost_of_count(&ask.range, ask.revision) > SMALL_ANSWER {
@@ -93,9 +95,9 @@ pub async fn range(
         all.min(limit.saturating_mul(each.max(average)))
     });
     if ask.is_plain() && !whole {
-        return streamed(service, view, ask, guessed).await;
+        return Box::pin(streamed(service, view, ask, guessed)).await;
     }
-    let permit = service.budget.reserve(guessed).await?;
+    let permit = Box::pin(service.budget.reserve(guessed)).await?;
     let (view, ask) = (view.clone(), ask.clone());
     let answer = service.background.run(move || view.range(&ask)).await.map_err(unreadable)?;
     let permit = service.budget.correct(permit, guessed, bytes_of(&answer.kvs));
@@ -127,8 +129,8 @@ async fn streamed(
     let here = read.saturating_add(view.cost_of_count(&ask.range, ask.revision)) <= MAX_KEPT_BYTES;
     let mut survey = Survey::new(ask);
     let mut is_over = false;
-    // A small range is read here, with turns for other tasks in between. In the background it could wait behind reads of
-    // gigabytes.
+    // A small range is read here, with turns for other tasks in between. In the background it could wait behind reads
+    // of gigabytes.
     while here && !is_over && !survey.is_large() {
         is_over = survey.step(view).map_err(unreadable)?;
         tokio::task::yield_now().await;
@@ -180,8 +182,8 @@ fn exactly(view: &View, range: &KeyRange, limit: i64) -> Result<u64, Status> {
     measure.map_or_else(|| at_most(view, range, limit), |measure| Ok(in_memory(measure.pairs)))
 }
 
-/// Reserves memory for the pairs in the response of a transaction, nested ones included. Of the two branches, the larger
-/// counts.
+/// Reserves memory for the pairs in the response of a transaction, nested ones included. Of the two branches, the
+/// larger counts.
 pub async fn reserve_for_txn(
     service: &Service,
     view: &Arc<View>,

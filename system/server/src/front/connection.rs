@@ -13,6 +13,7 @@ use quorate_member::identity::PeerIdentity;
 use quorate_member::large::NeedsWhole;
 use quorate_member::outcome::Expects;
 use quorate_member::trace;
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tonic::Status;
@@ -58,7 +59,8 @@ where
     let counter = call.as_ref().map(Call::received);
     let request =
         request.map(|body| tonic::body::Body::new(CountedRequest::new(body, counter, limit)));
-    let answering = router.answer(request);
+    // A future that is passed by value is stored twice, and copied with each move.
+    let answering = pin!(router.answer(request));
     let answering = trace::within(call.as_ref().and_then(Call::current), answering);
     let response = match deadline {
         None => answering.await,
