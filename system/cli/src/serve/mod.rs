@@ -77,7 +77,9 @@ fn run(settings: &Settings, mut config: quorate_server::Config, warnings: &[Stri
         eprintln!("quorate serve: {text}");
         return ExitCode::from(BAD_FLAGS);
     }
-    memory::return_at_once();
+    if let Err(error) = memory::return_soon() {
+        warn!("an idle member may keep memory that it has freed: {error}");
+    }
     let failed = |text: &str| failed(text, settings);
     for text in warnings {
         warn!("{text}");

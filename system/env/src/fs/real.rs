@@ -8,8 +8,9 @@ use std::io::{self, Read};
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-/// The size of the writes that fill a file with zeros.
-const ZEROS_PIECE: usize = 1 << 20;
+/// The size of the writes that fill a file with zeros. Linux caches the file in pieces of this size, and each later
+/// write and sync visits all blocks of its piece.
+const ZEROS_PIECE: usize = 64 << 10;
 
 pub struct Real;
 
