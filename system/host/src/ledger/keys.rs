@@ -74,6 +74,12 @@ fn store(data_dir: &Path, name: &str, text: &str) -> Result<(), String> {
     let (directory, path) = (data_dir.join(DIRECTORY), data_dir.join(DIRECTORY).join(name));
     let made =
         fs::create_directories(&directory, fs::PRIVATE).and_then(|()| files::sync_name(&directory));
+    // The file keeps the permissions of its draft, and only its owner can read a new draft.
+    let draft = || fs::File::with(directory.join(format!("{name}.new")), fs::Open::New);
+    let made = made.and_then(|()| match draft() {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
+        Ok(_) | Err(_) => Ok(()),
+    });
     made.and_then(|()| files::replace(&path, text.as_bytes()))
         .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
