@@ -7,8 +7,11 @@
 use quorate_base::Instant;
 use std::time::Duration;
 
-/// The longest time for which a batch holds back the next one. On slow links and disks, many batches are under way.
-const LONGEST_HOLD: Duration = Duration::from_millis(2);
+/// How long a small and a large batch hold back the next one at most. On slow links and disks, many batches are under
+/// way.
+const HOLDS: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(10));
+/// A large batch shows a busy member, whose answers are late because of its processors.
+const HOLD_FOR_EACH: Duration = Duration::from_micros(500);
 
 /// Decides when the next batch may leave.
 #[derive(Default)]
@@ -23,13 +26,32 @@ impl Batching {
         self.holds_until.filter(|until| now < *until)
     }
 
-    /// A batch has left.
-    pub fn sent(&mut self, now: Instant) {
-        self.holds_until = Some(now + LONGEST_HOLD);
+    /// A batch of so many requests has left.
+    pub fn sent(&mut self, requests: usize, now: Instant) {
+        let hold = HOLD_FOR_EACH.saturating_mul(u32::try_from(requests).unwrap_or(u32::MAX));
+        self.holds_until = Some(now + hold.clamp(HOLDS.0, HOLDS.1));
     }
 
     /// A batch has come back.
     pub fn answered(&mut self) {
         self.holds_until = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_batch_holds_back_the_next_one_until_its_answer_or_a_time() {
+        let (mut batching, at) = (Batching::default(), |ms| Instant(0) + Duration::from_millis(ms));
+        assert_eq!(batching.holds_until(at(0)), None);
+        for (requests, until) in [(1, 2), (10, 5), (usize::MAX, 10)] {
+            batching.sent(requests, at(0));
+            assert_eq!(batching.holds_until(at(1)), Some(at(until)));
+            assert_eq!(batching.holds_until(at(until)), None);
+        }
+        batching.answered();
+        assert_eq!(batching.holds_until(at(1)), None);
     }
 }

@@ -205,10 +205,11 @@ impl Core {
         drop(queues);
         let mut inputs = commands.unwrap_or_default();
         if !inputs.is_empty() {
-            self.commands.sent(now);
+            self.commands.sent(inputs.iter().map(commands_in).sum(), now);
         }
         if let Some(questions) = questions.filter(|questions| !questions.is_empty()) {
-            self.questions.sent(now);
+            let reads: usize = questions.reads.values().map(Vec::len).sum();
+            self.questions.sent(reads + questions.asks.len(), now);
             self.ask(questions, &mut inputs);
         }
         self.absorb(now, inputs);
@@ -373,6 +374,12 @@ impl Core {
             | raft::Event::ChangeRefused { .. } => unreachable!("the group translates this one"),
         }
     }
+}
+
+/// The number of commands in an input from the inbox's queue of commands.
+fn commands_in(input: &Input<Node>) -> usize {
+    let Input::Received { message, .. } = input else { return 1 };
+    if let Message::Forward(commands) = &message.body { commands.len() } else { 1 }
 }
 
 /// Proposes an action that the leader wants for its own reasons, such as revoking an expired lease.

@@ -1,14 +1,14 @@
 //! Runs a member: drives a node's `Turn` with the disk, network and clock of [`quorate_env`].
 //!
 //! There are few threads and large batches, because on a small machine waking a thread on another core
-//! costs more than a request. A member has eight threads besides those that serve clients:
+//! costs more than a request. A member has these threads besides those that serve clients:
 //!
 //! | thread | does | wakes for |
 //! |---|---|---|
 //! | core ([`core`]) | runs consensus; serves the sockets to the peers | the inbox, the next deadline, a socket |
 //! | log ([`log_writer`]) | writes and syncs the log | writes |
-//! | apply ([`group::apply`]) | applies the commands of group 0; sends responses and events | entries that a turn leaves |
-//! | apply-others | does the same for all other groups | the same |
+//! | apply-0 ([`group::apply`]) | applies the commands of group 0; sends responses and events | entries that a turn leaves |
+//! | apply-1 and more | do the same for the other groups; two to eight, by the number of processors | the same |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
 //! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
 //! | replicas ([`replica_thread`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
@@ -213,8 +213,7 @@ struct Member {
 /// The threads of a member, and the queues through which they are stopped.
 struct Stopping {
     log: Arc<log_writer::LogQueue>,
-    /// The queue of the thread that serves group 0, and that of all others.
-    apply: [Arc<group::apply::ApplyQueue>; 2],
+    apply: group::apply::ApplyQueues,
     bulk: Arc<bulk::BulkQueue>,
     threads: Mutex<Vec<(&'static str, Thread)>>,
 }
@@ -232,7 +231,7 @@ impl Member {
             let mut dice = self.dice.lock().expect("no holder of this lock panics");
             [dice.next_u64(), dice.next_u64()]
         };
-        let (inbox, queue) = (self.inbox.clone(), self.stopping.apply[1].clone());
+        let (inbox, queue) = (self.inbox.clone(), self.stopping.apply.of(id));
         let services = self.services.clone();
         let (group, applier) = state.into_group(id, origin, &restored, inbox, queue, services)?;
         self.groups.insert(group.clone());
@@ -441,8 +440,7 @@ impl Host {
         for (name, thread) in threads {
             match name {
                 "log" => stopping.log.stop(),
-                "apply" => stopping.apply[0].stop(),
-                "apply-others" => stopping.apply[1].stop(),
+                "apply" => stopping.apply.stop(),
                 "bulk" => stopping.bulk.stop(),
                 "replicas" => self.member.services.replicas.stop(),
                 "ledgers" => self.member.services.ledgers.stop(),

@@ -8,7 +8,7 @@ use crate::core::CoreLinks;
 use crate::core_thread::{self, Connector};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
-use crate::group::apply::ApplyQueue;
+use crate::group::apply::ApplyQueues;
 use crate::group::{Groups, OpenState};
 use crate::inbox::Inbox;
 use crate::log_disk::Log;
@@ -126,7 +126,7 @@ async fn run(
         sweep_budget: options.sweep_budget,
         fatal: Fatal::new(),
     });
-    let (inbox, apply) = (Arc::default(), [Arc::default(), Arc::default()]);
+    let (inbox, apply) = (Arc::default(), ApplyQueues::default());
     let (groups, restored) = share(opened, &mut dice, &apply, &inbox, &services)?;
     let (ledgers, journals) = journals.into_iter().partition(|it| crate::ledger::is_ledger(it.0));
     services.replicas.open_all(journals, &mut log, &directory, &resources)?;
@@ -213,13 +213,13 @@ fn core_plan(
 fn share(
     opened: Vec<(GroupId, OpenState, Restored)>,
     dice: &mut Dice,
-    queues: &[Arc<ApplyQueue>; 2],
+    queues: &ApplyQueues,
     inbox: &Arc<Inbox>,
     services: &Arc<Services>,
 ) -> Result<(Arc<Groups>, Vec<(GroupId, Restored)>), String> {
     let (groups, mut restored) = (Arc::new(Groups::default()), Vec::new());
     for (id, state, log) in opened {
-        let queue = queues[usize::from(id != GroupId(0))].clone();
+        let queue = queues.of(id);
         let (group, applier) =
             state.into_group(id, dice.next_u64(), &log, inbox.clone(), queue, services.clone())?;
         groups.insert(group.clone());
@@ -241,16 +241,15 @@ fn start_others(
     let replicas = crate::replica_thread::Thread::new(member.clone(), Clock::start());
     let parts = (member.clone(), directory.clone());
     let ledgers = move || crate::ledger_thread::run(parts.0, parts.1, journals);
-    let threads = vec![
-        ("core", core),
-        ("apply", stopping.apply[0].start("apply", services.clone())?),
-        ("apply-others", stopping.apply[1].start("apply-others", services.clone())?),
+    let mut threads = vec![("core", core)];
+    threads.extend(stopping.apply.start(services)?.into_iter().map(|thread| ("apply", thread)));
+    threads.extend([
         ("bulk", stopping.bulk.start(log.reader(), services.fatal.clone())?),
         ("log", log_writer::start(member, log, end, directory.clone())?),
         ("catalogue", catalogue::start(member.clone(), directory)?),
         ("replicas", quorate_env::thread("replicas", move || replicas.run())?),
         ("ledgers", quorate_env::thread("ledgers", ledgers)?),
-    ];
+    ]);
     *stopping.threads.lock().expect("no holder of this lock panics") = threads;
     Ok(())
 }

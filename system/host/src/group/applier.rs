@@ -5,6 +5,7 @@
 //! of a compaction, and the core is told up to which log index the state is durable.
 
 use super::apply::Replacement;
+use super::small::is_small;
 use crate::Failure;
 use crate::View;
 use crate::group::Group;
@@ -16,7 +17,7 @@ use quorate_storage::engine::LsmEngine;
 use quorate_store::proposal::Proposal;
 use quorate_store::{
     Action, Applier, CutReader, Engine, EngineError, Fingerprints, KeyspaceChange, MemberChange,
-    Members, Outcome, TxnOp,
+    Members, Outcome,
 };
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -27,9 +28,6 @@ const MAX_BATCH: usize = 2_048;
 
 /// A larger batch is worth the wake-up of the apply thread, and then the core can go on meanwhile.
 const MAX_QUICK_BATCH: usize = 64;
-
-/// The size of the largest entry that the core applies itself.
-const MAX_QUICK_BYTES: usize = 4 << 10;
 
 /// A state that has not changed for this long is made durable, so that a restart replays little.
 const QUIET_SYNC: Duration = Duration::from_secs(10);
@@ -52,31 +50,6 @@ pub struct GroupApplier {
 fn is_promotion(action: &Action) -> bool {
     let Action::Member(action) = action else { return false };
     matches!(action.change, MemberChange::Promote { .. })
-}
-
-/// True for a short command that names each key that it touches. Its work does not depend on the size of the state.
-fn is_small(entry: &Entry, command: Option<&Proposal>) -> bool {
-    let action = command.and_then(|command| command.effect.action());
-    entry.payload.len() <= MAX_QUICK_BYTES && action.is_some_and(names_its_keys)
-}
-
-fn names_its_keys(action: &Action) -> bool {
-    let is_single = |operation: &TxnOp| match operation {
-        TxnOp::Put(_) => true,
-        TxnOp::Range(range) => range.range.is_single(),
-        TxnOp::Delete(delete) => delete.range.is_single(),
-        TxnOp::Txn(_) => false,
-    };
-    match action {
-        Action::Put(_) | Action::LeaseGrant { .. } => true,
-        Action::Delete(delete) => delete.range.is_single(),
-        Action::Txn(txn) => {
-            txn.compares.iter().all(|compare| compare.range.is_single())
-                && txn.success.iter().chain(&txn.failure).all(is_single)
-        }
-        Action::Once(once) => names_its_keys(&once.action),
-        _others => false,
-    }
 }
 
 impl GroupApplier {
@@ -160,7 +133,8 @@ impl GroupApplier {
             let membership = Membership::of_payload(&entry.payload);
             let command = if membership.is_none() { decode(entry)? } else { None };
             if let Some(until) = until
-                && !(is_small(entry, command.as_ref()) && Instant::now() < until)
+                && !(is_small(entry, command.as_ref(), self.group.view.load().shard())
+                    && Instant::now() < until)
             {
                 break;
             }

@@ -1,7 +1,7 @@
 //! The apply threads: turn committed log entries into state, responses and watch events.
 //!
-//! One thread serves group 0 and another one all other groups, so that a flood in a keyspace does not delay the
-//! catalogue. [`GroupApplier`] does the work for one group.
+//! Group 0 has a thread of its own, so that a flood in a keyspace does not delay the catalogue. The other groups are
+//! spread over the other threads. [`GroupApplier`] does the work for one group.
 //!
 //! While a thread has nothing to do, the core applies small commands itself, which costs less than to wake the thread.
 
@@ -47,6 +47,38 @@ struct Queue {
 impl Queue {
     fn is_empty(&self) -> bool {
         self.opened.is_empty() && self.closed.is_empty() && self.work.is_empty() && !self.stop
+    }
+}
+
+/// The queues of all apply threads.
+pub struct ApplyQueues(Vec<Arc<ApplyQueue>>);
+
+impl Default for ApplyQueues {
+    /// One for group 0, and for the other groups one for every two processors, but at least two.
+    fn default() -> ApplyQueues {
+        let others = (quorate_env::processors() / 2).clamp(2, 8);
+        ApplyQueues((0..=others).map(|_| Arc::default()).collect())
+    }
+}
+
+impl ApplyQueues {
+    /// The queue of a group. Shards have consecutive ids, so they are spread evenly.
+    pub fn of(&self, GroupId(id): GroupId) -> Arc<ApplyQueue> {
+        let others = self.0.len() as u64 - 1;
+        self.0[if id == 0 { 0 } else { 1 + (id % others) as usize }].clone()
+    }
+
+    /// Starts the threads.
+    pub fn start(&self, services: &Arc<Services>) -> std::io::Result<Vec<Thread>> {
+        let start = |(at, queue): (_, &Arc<ApplyQueue>)| {
+            queue.start(&format!("apply-{at}"), services.clone())
+        };
+        self.0.iter().enumerate().map(start).collect()
+    }
+
+    /// Asks the threads to end when all queued entries are applied.
+    pub fn stop(&self) {
+        self.0.iter().for_each(|it| it.queue.post(|queue| queue.stop = true));
     }
 }
 
@@ -104,13 +136,8 @@ impl ApplyQueue {
         self.queue.post(|queue| queue.work.entry(group).or_default().sync = true);
     }
 
-    /// Asks the thread to end when all queued entries are applied.
-    pub fn stop(&self) {
-        self.queue.post(|queue| queue.stop = true);
-    }
-
     /// Starts the thread, which applies entries until the queue is stopped.
-    pub fn start(&self, name: &str, services: Arc<Services>) -> std::io::Result<Thread> {
+    fn start(&self, name: &str, services: Arc<Services>) -> std::io::Result<Thread> {
         let thread = ApplyThread {
             queue: self.queue.clone(),
             services,

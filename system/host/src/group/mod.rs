@@ -2,6 +2,7 @@
 
 pub mod applier;
 pub mod apply;
+mod small;
 
 use crate::View;
 use crate::cut::PinnedViews;
