@@ -139,7 +139,8 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         self.storage.publish();
     }
 
-    /// The state of a key, and the write after which it may be told: a reader must not see what a power failure can take back.
+    /// The state of a key, and the write after which it may be told: a reader must not see what a power failure can
+    /// take back.
     pub(crate) fn fetch(&self, key: &[u8]) -> (Ticket, Option<KeyState<V>>) {
         match self.changed.get(key) {
             Some(ticket) => (*ticket, self.pending_state(*ticket)),
@@ -213,8 +214,8 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         merged.expect("the voucher is the current one")
     }
 
-    /// Merges a state that came in a message. `None` if it may have been deleted: it has a version that is not newer than all collected tombstones,
-    /// the replica has nothing as old as that, and nobody vouches for it.
+    /// Merges a state that came in a message. `None` if it may have been deleted: it has a version that is not newer
+    /// than all collected tombstones, the replica has nothing as old as that, and nobody vouches for it.
     pub(crate) fn accept(
         &mut self,
         key: Key,
@@ -234,8 +235,15 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
         voucher: Option<Token>,
         out: &mut Out<Node<V, S>>,
     ) -> Option<(HybridStamp, Ticket)> {
-        let mut merged = known.clone().unwrap_or_else(|| state.clone());
-        merged.merge(state);
+        let written = state.parts().0.map(|version| version.stamp);
+        let merged = match known.as_ref().filter(|known| Some(known.newest()) >= written) {
+            Some(known) => {
+                let mut merged = known.clone();
+                merged.merge(state);
+                merged
+            }
+            None => state.clone(),
+        };
         if known.as_ref() == Some(&merged) {
             return Some((merged.newest(), ticket));
         }
@@ -368,8 +376,12 @@ impl<V: Update, S: Storage<V>> Replica<V, S> {
 
 /// What a key adds to its leaf. Tombstones have no hash, because replicas collect them at different times.
 fn sum<V: Update>(key: &Key, state: &KeyState<V>) -> Sum {
-    let values: Vec<_> = state.values().collect();
-    let hash = if values.is_empty() { 0 } else { Digest::of(&(key, values)) };
+    let mut values = state.values();
+    let hash = match (values.next(), values.next()) {
+        (None, _) => 0,
+        (Some(only), None) => Digest::of(&(key, [only])),
+        (Some(_), Some(_)) => Digest::of(&(key, Vec::from_iter(state.values()))),
+    };
     Sum { hash, keys: 1 }
 }
 

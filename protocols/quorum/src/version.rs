@@ -10,8 +10,9 @@ use std::time::Duration;
 
 /// A value that can be merged with another copy of itself.
 ///
-/// A write replaces what was there before, and the stamp of its [`Version`] says so: nothing is merged then. Copies of one version meet after
-/// [updates](Update). For them the merge must give the same result in any order and any number of times, as that of a CRDT does.
+/// A write replaces what was there before, and the stamp of its [`Version`] says so: nothing is merged then. Copies of
+/// one version meet after [updates](Update). For them the merge must give the same result in any order and any number
+/// of times, as that of a CRDT does.
 ///
 /// ```
 /// use quorate_quorum::Merge;
@@ -88,12 +89,14 @@ pub trait Update: Merge {
         operation: &Self::Operation,
         by: &Author,
     ) -> (Updated<Self>, Self::Answer);
-    /// True if the host gives all such operations on a key to one replica, so that each builds on the one before. Such an operation is never written
-    /// again above a later one. If it has not been performed when the layout changes, it is refused, because another replica may be responsible then.
+    /// True if the host gives all such operations on a key to one replica, so that each builds on the one before. Such
+    /// an operation is never written again above a later one. If it has not been performed when the layout changes, it
+    /// is refused, because another replica may be responsible then.
     fn has_one_order(_operation: &Self::Operation) -> bool {
         false
     }
-    /// The part of this addition that an older, concurrently created version must get as well: a new expiry, for instance.
+    /// The part of this addition that an older, concurrently created version must get as well: a new expiry, for
+    /// instance.
     fn share_with(&self, _older: &Self) -> Option<Self> {
         None
     }
@@ -115,13 +118,15 @@ pub struct Author {
 pub enum Updated<V> {
     /// Nothing.
     Unchanged,
-    /// It added to the value, and this is the result. Additions at several replicas are merged, also if each of them found no value.
+    /// It added to the value, and this is the result. Additions at several replicas are merged, also if each of them
+    /// found no value.
     Added(V),
     /// It replaced the value, or deleted it.
     Replaced(Option<V>),
 }
 
-/// Plain bytes: the last writer wins. Two writes never have the same stamp. An update replaces the bytes and returns the old ones.
+/// Plain bytes: the last writer wins. Two writes never have the same stamp. An update replaces the bytes and returns
+/// the old ones.
 impl Merge for Bytes {
     fn merge(&mut self, other: &Bytes) {
         if *other > *self {
@@ -186,9 +191,9 @@ impl<V: Debug> Debug for Version<V> {
 
 /// What a replica knows of a key: the versions that count.
 ///
-/// One version was *written*: it replaced everything before it. Others were *created* by an addition to a key without a value. Two replicas that
-/// did not know of each other may both have created one, and no addition may get lost. So created versions count together, until a write replaces
-/// them.
+/// One version was *written*: it replaced everything before it. Others were *created* by an addition to a key without a
+/// value. Two replicas that did not know of each other may both have created one, and no addition may get lost. So
+/// created versions count together, until a write replaces them.
 ///
 /// ```
 /// use quorate_quorum::{Bytes, HybridStamp, KeyState, NodeId};
@@ -274,7 +279,8 @@ impl<V> KeyState<V> {
         written.map(|version| version.stamp)
     }
 
-    /// The deletion of this state alone: whatever is newer than it stays. All replicas with this state find the same one.
+    /// The deletion of this state alone: whatever is newer than it stays. All replicas with this state find the same
+    /// one.
     pub fn deletion(&self) -> KeyState<V> {
         let newest = self.newest();
         KeyState::written(HybridStamp { logical: newest.logical.saturating_add(1), ..newest }, None)
@@ -323,8 +329,9 @@ impl<V: Merge> KeyState<V> {
 }
 
 impl<V: Update> KeyState<V> {
-    /// Performs an operation on the value, as a [`Node`](crate::Node) does for [`Request::Update`](crate::Request::Update). Returns what it changes,
-    /// to be merged into this state, or `None` if it changes nothing. The stamp must be above all that the replica has of the key.
+    /// Performs an operation on the value, as a [`Node`](crate::Node) does for
+    /// [`Request::Update`](crate::Request::Update). Returns what it changes, to be merged into this state, or `None` if
+    /// it changes nothing. The stamp must be above all that the replica has of the key.
     pub fn update(
         known: Option<&KeyState<V>>,
         operation: &V::Operation,
@@ -361,7 +368,8 @@ impl<V: Update> KeyState<V> {
     }
 }
 
-/// The actor of a replica's run in one version. A replica that creates a key again must not continue the updates of the deleted version.
+/// The actor of a replica's run in one version. A replica that creates a key again must not continue the updates of the
+/// deleted version.
 fn actor(run: NodeId, version: HybridStamp) -> NodeId {
     if mutant!(QUORUM_615_ACTOR_OF_ALL_VERSIONS) {
         return run;
@@ -385,8 +393,11 @@ impl<V: Debug> Debug for KeyState<V> {
     }
 }
 
-/// A hash that is the same on all machines (FNV-1a, with a last step that spreads its bits). It finds differences, but stops no attacker.
+/// A hash that is the same on all machines (FNV-1a, with a last step that spreads its bits). It finds differences, but
+/// stops no attacker.
 pub struct Digest(u64);
+
+const PRIME: u64 = 0x0100_0000_01b3;
 
 impl Digest {
     /// The hash of a value.
@@ -400,7 +411,7 @@ impl Digest {
 impl Hasher for Digest {
     fn write(&mut self, bytes: &[u8]) {
         for byte in bytes {
-            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(PRIME);
         }
     }
 
@@ -409,7 +420,13 @@ impl Hasher for Digest {
     }
 
     fn write_u64(&mut self, number: u64) {
-        self.write(&number.to_le_bytes());
+        // Most numbers are short lengths, and a zero byte only multiplies.
+        match u8::try_from(number) {
+            Ok(byte) => {
+                self.0 = (self.0 ^ u64::from(byte)).wrapping_mul(const { PRIME.wrapping_pow(8) })
+            }
+            Err(_) => self.write(&number.to_le_bytes()),
+        }
     }
 
     fn write_usize(&mut self, number: usize) {
@@ -418,5 +435,19 @@ impl Hasher for Digest {
 
     fn finish(&self) -> u64 {
         quorate_base::Dice::new(self.0).next_u64()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Replicas of different releases compare these hashes.
+    #[test]
+    fn a_number_has_the_hash_of_its_bytes() {
+        for number in [0, 1, 255, 256, u64::MAX] {
+            let [a, b, c, d, e, f, g, h] = number.to_le_bytes();
+            assert_eq!(Digest::of(&number), Digest::of(&(a, b, c, d, e, f, g, h)));
+        }
     }
 }

@@ -36,6 +36,7 @@ pub(crate) fn encode_version(version: &Version<Value>) -> Vec<u8> {
 pub(crate) fn decode_version(bytes: &Bytes) -> Result<Version<Value>, DecodeError> {
     let (kind, mut from) = begin(bytes)?;
     let stamp = HybridStamp::read_from(&mut from)?;
+    let stamp_end = bytes.len() - from.remaining();
     let expiry = match kind {
         DELETED | PLAIN_TEXT => LwwRegister::default(),
         _ => LwwRegister::read_from(&mut from)?,
@@ -57,11 +58,16 @@ pub(crate) fn decode_version(bytes: &Bytes) -> Result<Version<Value>, DecodeErro
         other => return Err(unknown(other, SIBLINGS)),
     };
     let version = Version { stamp, value: content.map(|content| Value { content, expiry }) };
-    // Finds everything that was written in another way, without a copy of the text.
-    let text = last_text(&version);
-    let mut head = Vec::with_capacity(bytes.len() - text.len());
-    write_head(&version, &mut head);
-    let is_canonical = bytes.len() == head.len() + text.len() && bytes.starts_with(&head);
+    let is_canonical = if kind == PLAIN_TEXT {
+        // Only a number of the stamp can be written in another way: with zeros at its end.
+        !bytes[..stamp_end].windows(2).any(|pair| pair[0] >= 0x80 && pair[1] == 0)
+    } else {
+        // Finds everything that was written in another way, without a copy of the text.
+        let text = last_text(&version);
+        let mut head = Vec::with_capacity(bytes.len() - text.len());
+        write_head(&version, &mut head);
+        bytes.len() == head.len() + text.len() && bytes.starts_with(&head)
+    };
     if is_canonical { Ok(version) } else { Err(DecodeError::NotCanonical) }
 }
 

@@ -1,28 +1,29 @@
 //! A connection: reads requests, carries them out in their order, and writes the replies.
 //!
-//! A client may send many requests before it reads the replies. Its writes to different keys begin at once, and wait for the disks together. Reads of
-//! other replicas do so, too, but only after the writes before them, so that they see these. The replies follow in the order of the requests.
-//! Unfinished operations on serial keys may take effect in any order, so each command there ends before the next one begins.
+//! A client may send many requests before it reads the replies. Its writes to different keys begin at once, and wait
+//! for the disks together. Reads of other replicas do so, too, but only after the writes before them, so that they see
+//! these. The replies follow in the order of the requests. Unfinished operations on serial keys may take effect in any
+//! order, so each command there ends before the next one begins.
 //!
-//! The replies of a client that does not read wait in memory up to a limit. Up to that limit, requests are read and carried out, because many
-//! clients send a whole pipeline before they read the first reply.
+//! The replies of a client that does not read wait in memory up to a limit. Up to that limit, requests are read and
+//! carried out, because many clients send a whole pipeline before they read the first reply.
 
 use super::clients::Client;
 use super::databases::{Database, Open};
+use super::owed::{Owed, tell_all, tell_one};
 use super::plan::Plan;
-use super::reads::{self, Comparison, Question};
+use super::reads::{Comparison, Question};
 use super::session::Session;
 use super::steps::{Keys as _, READS_AT_ONCE, Steps};
 use super::strong::{COPY_BETWEEN, Strong};
 use super::transaction::Transaction;
 use super::unread::Unread;
 use super::walk::Walk;
-use super::writes::{self, Told};
 use super::{MAX_ARGUMENT, Redis, told};
 use crate::transport::stream::Stream;
 use bytes::{Bytes, BytesMut};
 use quorate_host::Failure;
-use quorate_host::eventual::{KeyState, OnlyIf, Operation, Reading, Value, Waiting, time_of_day};
+use quorate_host::eventual::{OnlyIf, Operation, Reading};
 use quorate_member::audit;
 use quorate_member::audit::{Audit, NamedCall};
 use quorate_member::budget::SMALL_ANSWER;
@@ -47,14 +48,6 @@ const MAX_UNREAD: usize = 64 << 20;
 
 /// The most requests that wait for replicas at the same time.
 const MAX_OWED: usize = 1_024;
-
-/// A reply that waits for replicas.
-enum Owed {
-    Write(Waiting, Told),
-    Writes(Vec<Waiting>, Told),
-    Read(Waiting, Question),
-    Reads(Vec<Reading>, Comparison),
-}
 
 /// What the client has said about the replies to its next requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -240,7 +233,7 @@ impl Connection {
                     self.refuse(why).await;
                 }
             }
-            ControlFlow::Continue(other) => self.answer(other).await,
+            ControlFlow::Continue(other) => Box::pin(self.answer(other)).await,
         }
     }
 
@@ -281,7 +274,7 @@ impl Connection {
         self.session.check_keys(database.id(), &plan)?;
         let open = match database {
             Database::Eventual(open) => open,
-            Database::Strong(strong) => return self.run_strong(&strong, plan, arguments).await,
+            Database::Strong(it) => return Box::pin(self.run_strong(&it, plan, arguments)).await,
         };
         self.session.admit(&open)?;
         // A write could overtake a read that still waits for replicas, or a write to the same key.
@@ -318,18 +311,20 @@ impl Connection {
                 self.owed.push_back(Owed::Writes(begun, told));
             }
             Plan::Read(key, question) => self.begin_read(&open, &key, question).await?,
-            Plan::Reads(keys, comparison) => self.begin_reads(&open, &keys, comparison).await?,
-            Plan::Steps(steps) => self.take_steps(&open, steps).await?,
+            Plan::Reads(keys, comparison) => {
+                Box::pin(self.begin_reads(&open, &keys, comparison)).await?
+            }
+            Plan::Steps(steps) => Box::pin(self.take_steps(&open, steps)).await?,
             Plan::Walk(Walk::Flush { all: true }) => {
                 self.settle().await;
-                self.session.flush_all().await?;
+                Box::pin(self.session.flush_all()).await?;
                 self.reply().ok();
             }
             Plan::Walk(walk) => {
                 self.settle().await;
                 let sees = |key: &Bytes| self.session.sees(open.keyspace.id, key);
                 let mut reply = Reply::new(&mut self.output, self.session.protocol());
-                walk.run(&open.replica, &sees, &mut reply).await;
+                Box::pin(walk.run(&open.replica, &sees, &mut reply)).await;
             }
             Plan::PutAllIfAbsent(_) => return Err(needs_agreement("MSETNX")),
             Plan::Watch(_) => return Err(needs_agreement("a transaction")),
@@ -337,7 +332,8 @@ impl Connection {
         Ok(())
     }
 
-    /// Carries out a command in a strong keyspace. No reply is owed there, because each command ends before the next one begins.
+    /// Carries out a command in a strong keyspace. No reply is owed there, because each command ends before the next
+    /// one begins.
     async fn run_strong(
         &mut self,
         strong: &Strong,
@@ -369,7 +365,7 @@ impl Connection {
             }
             Reading::Local(state) => {
                 self.settle().await;
-                self.tell_one(&question, state.as_ref());
+                tell_one(&question, state.as_ref(), &mut self.reply());
             }
         }
         Ok(())
@@ -384,7 +380,7 @@ impl Connection {
         if keys.len() > READS_AT_ONCE {
             self.settle().await;
             let states = open.read(&keys.iter().collect::<Vec<_>>()).await;
-            self.tell_all(&comparison, &states.map_err(|ended| ended.0)?);
+            tell_all(&comparison, &states.map_err(|ended| ended.0)?, &mut self.reply());
             return Ok(());
         }
         self.settle_writes().await;
@@ -435,44 +431,14 @@ impl Connection {
     async fn settle(&mut self) {
         self.written.clear();
         self.reads = 0;
-        while let Some(owed) = self.owed.pop_front() {
-            let settled = match owed {
-                Owed::Write(waiting, told) => waiting
-                    .answer()
-                    .await
-                    .map(|answer| writes::reply(answer, told, &mut self.reply())),
-                Owed::Writes(waiting, told) => writes::answers(waiting)
-                    .await
-                    .map(|answers| writes::reply_to_all(&answers, told, &mut self.reply())),
-                Owed::Read(waiting, question) => {
-                    waiting.state().await.map(|state| self.tell_one(&question, state.as_ref()))
+        if !self.owed.is_empty() {
+            // Without the box, each command would copy this large future several times.
+            Box::pin(async {
+                while let Some(owed) = self.owed.pop_front() {
+                    owed.tell(&mut self.reply()).await;
                 }
-                Owed::Reads(waiting, comparison) => {
-                    reads::states(waiting).await.map(|states| self.tell_all(&comparison, &states))
-                }
-            };
-            if let Err(failure) = settled {
-                self.reply().error(told(&failure));
-            }
-        }
-    }
-
-    fn tell_one(&mut self, question: &Question, state: Option<&KeyState<Value>>) {
-        let now = time_of_day();
-        let value = state.and_then(|state| state.value(now));
-        let mut reply = self.reply();
-        if let Err(refusal) = reads::answer(question, value.as_deref(), now, &mut reply) {
-            reply.error(refusal.to_string());
-        }
-    }
-
-    fn tell_all(&mut self, comparison: &Comparison, states: &[Option<KeyState<Value>>]) {
-        let now = time_of_day();
-        let values: Vec<_> = states.iter().map(|state| state.as_ref()?.value(now)).collect();
-        let values: Vec<_> = values.iter().map(Option::as_deref).collect();
-        let mut reply = self.reply();
-        if let Err(refusal) = reads::compare(comparison, &values, now, &mut reply) {
-            reply.error(refusal.to_string());
+            })
+            .await;
         }
     }
 

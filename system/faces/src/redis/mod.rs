@@ -22,6 +22,7 @@ mod clients;
 mod collections;
 mod connection;
 mod databases;
+mod owed;
 mod plan;
 mod reads;
 mod rights;
@@ -74,8 +75,8 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// The shared state. `databases` are numbers with the names of keyspaces; if there is none, database 0 is the keyspace that
-    /// [`create_default`] creates.
+    /// The shared state. `databases` are numbers with the names of keyspaces; if there is none, database 0 is the
+    /// keyspace that [`create_default`] creates.
     pub fn new(
         service: Arc<Service>,
         databases: &[(u32, String)],

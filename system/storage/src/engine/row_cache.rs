@@ -1,9 +1,10 @@
 //! A cache of single keys in front of an engine (a row cache).
 //!
-//! A lookup in the engine searches each memtable, and then filters, indexes and blocks of several tables. A workload that mostly reads single keys spends
-//! most of its time there. A cached key costs one lookup in a hash table.
+//! A lookup in the engine searches each memtable, and then filters, indexes and blocks of several tables. A workload
+//! that mostly reads single keys spends most of its time there. A cached key costs one lookup in a hash table.
 //!
-//! Views stay exact. The cache has only the newest value of a key, with the batch since which the key has that value. An older view asks the engine.
+//! Views stay exact. The cache has only the newest value of a key, with the batch since which the key has that value.
+//! An older view asks the engine.
 
 use bytes::Bytes;
 use quick_cache::Weighter;
@@ -23,7 +24,7 @@ const STRIPES: usize = 1 << 10;
 #[derive(Clone)]
 struct Row {
     /// The key, then the value.
-    bytes: Bytes,
+    bytes: Arc<[u8]>,
     key_bytes: usize,
     /// This batch and all later ones have the value.
     since: u64,
@@ -105,12 +106,13 @@ pub struct Cached<T> {
 impl<T: EngineRead> EngineRead for Cached<T> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, EngineError> {
         let (slot, rows) = (self.shared.slot(key), &self.shared.cache.rows);
-        if let Some(Row { mut bytes, key_bytes, since }) = rows.get(&slot)
+        if let Some(Row { bytes, key_bytes, since }) = rows.get(&slot)
             && since <= self.batch
             && bytes[..key_bytes] == *key
         {
-            bytes::Buf::advance(&mut bytes, key_bytes);
-            return Ok(Some(bytes));
+            let mut value = Bytes::from_owner(bytes);
+            bytes::Buf::advance(&mut value, key_bytes);
+            return Ok(Some(value));
         }
         let Some(value) = self.inner.get(key)? else { return Ok(None) };
         let written = self.shared.written(slot);
