@@ -177,27 +177,36 @@ impl Cluster {
         (config, extensions)
     }
 
+    /// Starts the members, and waits until they answer.
+    pub async fn start(
+        &self,
+        serves_consul: bool,
+        liars: &[String],
+    ) -> Result<Vec<Member>, String> {
+        for node in &self.nodes {
+            let consul = addresses(node.computer.node).consul.filter(|_| serves_consul);
+            let consul = consul.map(|url| format!("--listen-consul-urls={url}"));
+            let mut options = self.options(node.computer.node, 1..=self.plan.nodes, consul);
+            options.1.host.liars = liars.to_vec();
+            quorate_env::spawn_local(node.clone().supervise(options, Some(self.lives.clone())));
+        }
+        let members: Vec<Member> = (1..=self.plan.nodes).map(addresses).collect();
+        ready(&members).await.map(|()| members)
+    }
+
     /// Starts the members, runs a workload, and returns the first complaint of its judges.
     pub async fn test(&self, workload: Workload) -> Option<Violation> {
         let mut liars = quorate_workloads::liars(self.nodes.len(), self.plan.seed);
         liars.retain(|_| workload == Workload::Ledger);
         let lies = |node: &&Rc<Node>| liars.contains(&addresses(node.computer.node).name);
         let _impaired = Vec::from_iter(self.nodes.iter().filter(lies).map(|it| it.health.impair()));
-        for node in &self.nodes {
-            let consul =
-                addresses(node.computer.node).consul.filter(|_| workload == Workload::Consul);
-            let consul = consul.map(|url| format!("--listen-consul-urls={url}"));
-            let mut options = self.options(node.computer.node, 1..=self.plan.nodes, consul);
-            options.1.host.liars.clone_from(&liars);
-            quorate_env::spawn_local(node.clone().supervise(options, Some(self.lives.clone())));
-        }
         let members: Vec<Member> = (1..=self.plan.nodes).map(addresses).collect();
-        let mut test = Test::new(self, members.clone(), self.lives.clone(), self.plan.seed);
+        let mut test = Test::new(self, members, self.lives.clone(), self.plan.seed);
         test.liars.clone_from(&liars);
         test.clients = self.plan.clients.max(1) as u16;
         test.rate = (self.plan.clients.max(1) * 1_000_000 / self.plan.think_us).max(1) as u32;
         let judged = async {
-            ready(&members).await?;
+            self.start(workload == Workload::Consul, &liars).await?;
             test.run(workload).await
         };
         let judged = match judged.await {

@@ -1,4 +1,5 @@
-//! The file system of a computer: a [`SimDisk`] for each directory. Directories themselves are created, renamed and removed durably.
+//! The file system of a computer: a [`SimDisk`] for each directory. Directories themselves are created, renamed and
+//! removed durably.
 
 use crate::recorder::lock;
 use quorate_base::Dice;
@@ -29,6 +30,7 @@ pub struct Directories {
     capacity: Option<u64>,
     /// The directory in which the power will fail.
     doomed: Option<SimDisk>,
+    syncs: u64,
 }
 
 impl Directories {
@@ -56,7 +58,13 @@ impl Disks {
             dice: Dice::new(seed),
             capacity: None,
             doomed: None,
+            syncs: 0,
         })))
+    }
+
+    /// The number of syncs so far.
+    pub fn syncs(&self) -> u64 {
+        lock(&self.0).syncs
     }
 
     /// Ends all open files. With `power`, what was not synced may be lost.
@@ -264,6 +272,7 @@ impl OpenFile for File {
     }
 
     fn sync_all(&self) -> io::Result<()> {
+        lock(&self.disks.0).syncs += 1;
         self.file
             .as_ref()
             .map_or_else(|| self.disk.sync_dir(), |file| self.disk.sync(file))

@@ -28,12 +28,15 @@
 
 mod availability;
 mod cluster;
+mod costs;
 mod executor;
 mod files;
 mod machine;
 mod nemesis;
 mod network;
 mod recorder;
+
+pub use costs::{Costs, costs};
 
 use cluster::{Cluster, Loss};
 use machine::{Computer, Surroundings};
@@ -134,10 +137,8 @@ impl World {
     /// # Panics
     /// Inside a runtime of tokio.
     pub fn run(&self, plan: &Plan, keeps_events: bool) -> Run {
-        let runtime =
-            tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
         let workload = self.workloads[plan.seed as usize % self.workloads.len()];
-        runtime.expect("it needs no resources").block_on(async {
+        simulate(async {
             let world = Surroundings::new(plan, keeps_events);
             let _logs = tracing::subscriber::set_default(recorder::Logs(world.recorder.clone()));
             let (cluster, recorder) =
@@ -174,4 +175,11 @@ impl World {
             }
         })
     }
+}
+
+/// Runs a world with a clock that jumps to the next timer.
+fn simulate<T>(world: impl Future<Output = T>) -> T {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+    runtime.expect("it needs no resources").block_on(world)
 }

@@ -1,6 +1,8 @@
-//! Connections that behave as those of TCP: bytes arrive in order and late, a cut holds them back, and a full window makes the sender wait.
+//! Connections that behave as those of TCP: bytes arrive in order and late, a cut holds them back, and a full window
+//! makes the sender wait.
 //!
-//! Computer `n` has the address `10.0.0.n`. No fault cuts the clients off, so they also reach members that have no quorum.
+//! Computer `n` has the address `10.0.0.n`. No fault cuts the clients off, so they also reach members that have no
+//! quorum.
 
 use crate::recorder::{Recorder, lock};
 use quorate_base::NodeId;
@@ -37,7 +39,8 @@ pub struct Network {
 
 #[derive(Default)]
 struct State {
-    /// A tenth of the lost packets are noticed only by a timeout, and a tenth of the corrupted ones reset their connections.
+    /// A tenth of the lost packets are noticed only by a timeout, and a tenth of the corrupted ones reset their
+    /// connections.
     rates: Option<Rates>,
     /// The directions that are cut: by how many faults, and since when.
     cuts: BTreeMap<(u64, u64), (u32, Instant)>,
@@ -55,7 +58,8 @@ struct State {
 /// One direction of a connection.
 #[derive(Default)]
 struct Pipe {
-    /// The bytes on their way, each with the time of their arrival and a number for the trace. No bytes stand for the end.
+    /// The bytes on their way, each with the time of their arrival and a number for the trace. No bytes stand for the
+    /// end.
     packets: VecDeque<(Instant, u64, VecDeque<u8>)>,
     bytes: usize,
     reader: Option<Waker>,
@@ -111,6 +115,11 @@ impl Network {
         let mut state = lock(&self.state);
         change(&mut state);
         state.pipes.values_mut().for_each(Pipe::wake);
+    }
+
+    /// The number of writes to connections between members so far.
+    pub fn messages(&self) -> u64 {
+        lock(&self.state).messages
     }
 
     /// Begins or ends the random faults.

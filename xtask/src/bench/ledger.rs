@@ -4,23 +4,21 @@
 //! Quorate's clients wait for a signed checkpoint. Those of CometBFT wait for the block when the latency is measured.
 //! For the throughput they only fill the mempools, and a round ends when those are empty.
 
-use super::cluster::{free_ports, lazy_channel};
+use super::cluster::lazy_channel;
 use super::cometbft::{self, Rpc};
 use super::cpu;
-use super::failure::{Failure, Result, file_failure, io_failure, wrong};
-use super::redis::median;
-use super::server::{Server, member_flags};
+use super::failure::{Result, io_failure, wrong};
+use super::members::{Members, block_on, median};
+use super::server::Server;
 use bytes::Bytes;
 use clap::Args;
 use quorate_client::ledger::Ledger;
 use quorate_client::native::ledger_client::LedgerClient;
 use quorate_client::native::{LedgerAppendRequest, LedgerDescribeRequest, LedgerSeen};
-use quorate_client::{Client, Options};
 use quorate_ledger::{Policy, Reader};
 use quorate_storage::engine::{self, Generations, LsmEngine};
 use quorate_wire::KEYSPACE_METADATA;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
@@ -47,51 +45,12 @@ pub struct LedgerArguments {
     millions: u64,
 }
 
-/// Four members.
-struct Members<'a> {
-    binary: PathBuf,
-    directory: &'a Path,
-    ports: Vec<u16>,
-    servers: Vec<Server>,
-}
-
-impl Members<'_> {
-    fn serve(&self, node: usize) -> Result<Server> {
-        let (mut command, data) = (Command::new(&self.binary), self.data(node));
-        command.args(member_flags(node, self.ports[node], &self.ports[4..], &data));
-        let name = ["n0", "n1", "n2", "n3"][node];
-        let server = Server::start(name, self.ports[node], &mut command, self.directory)?;
-        server.until("clients", |_| Ok(true)).map(|()| server)
-    }
-
-    fn data(&self, node: usize) -> PathBuf {
-        self.directory.join(format!("n{node}"))
-    }
-
-    fn run(&self, line: &str) -> Result<Vec<u8>> {
-        let mut command = Command::new(&self.binary);
-        command.args(line.split(' ')).arg(format!("--endpoints=127.0.0.1:{}", self.ports[0]));
-        match command.current_dir(self.directory).env("XDG_STATE_HOME", self.directory).output() {
-            Ok(output) if output.status.success() => Ok(output.stdout),
-            other => Err(Failure::Wrong(format!("`{line}` has failed: {other:?}"))),
-        }
-    }
-
-    /// A client that prefers this member.
-    fn client(&self, node: usize) -> Result<Client> {
-        let endpoint = |at| format!("127.0.0.1:{}", self.ports[(node + at) % 4]);
-        let (endpoints, request_timeout) = ((0..4).map(endpoint).collect(), Some(10 * ROUND));
-        Client::new(Options { endpoints, request_timeout, ..Options::default() }).map_err(wrong)
-    }
-
-    /// Creates a ledger, and returns a client for each member.
-    fn create(&self, name: &str) -> Result<Vec<Writer>> {
-        let create = format!("keyspace create {name} --kind ledger");
-        self.servers[0].until("ledgers", |_| Ok(self.run(&create).is_ok()))?;
-        (0..4)
-            .map(|node| self.client(node)?.ledger(name).map(Writer::Verifying).map_err(wrong))
-            .collect()
-    }
+/// Creates a ledger, and returns a client for each member, which prefers that member.
+fn create(members: &Members, name: &str) -> Result<Vec<Writer>> {
+    let create = format!("keyspace create {name} --kind ledger");
+    members.servers[0].until("ledgers", |_| Ok(members.run(&create).is_ok()))?;
+    let ledger = |node| members.client(node..node + 4)?.ledger(name).map_err(wrong);
+    (0..4).map(|node| ledger(node).map(Writer::Verifying)).collect()
 }
 
 /// A client of a ledger.
@@ -178,11 +137,10 @@ async fn load_cometbft(validators: &[Server], batch: usize) -> Result<u64> {
     count
 }
 
-async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Result<()> {
-    let (ledgers, mut results) = (members.create("small")?, [Vec::new(), Vec::new()]);
-    let plain =
-        |port| Ok(Writer::Plain(LedgerClient::new(lazy_channel(&format!("127.0.0.1:{port}"))?)));
-    let plain = members.ports[..4].iter().map(plain).collect::<Result<Vec<_>>>()?;
+async fn compare(members: &Members, peer: Option<&Path>, rounds: u32) -> Result<()> {
+    let (ledgers, mut results) = (create(members, "small")?, [Vec::new(), Vec::new()]);
+    let plain = |node| Ok(Writer::Plain(LedgerClient::new(lazy_channel(&members.endpoint(node))?)));
+    let plain = (0..4).map(plain).collect::<Result<Vec<_>>>()?;
     for round in 0..rounds as usize {
         let mut ours = vec![latency(async || append(&ledgers[round % 4], 1, 256).await).await?];
         for (writers, clients, batch) in [(&plain, 512, 1), (&plain, 64, 100), (&ledgers, 512, 1)] {
@@ -195,7 +153,7 @@ async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Res
         sleep(ROUND).await;
         // Validators poll while they are idle, so they run only for their rounds.
         let Some(peer) = peer else { continue };
-        let validators = &cometbft::start(peer, &members.directory.join(format!("peer{round}")))?;
+        let validators = &cometbft::start(peer, &members.directory().join(format!("peer{round}")))?;
         sleep(ROUND).await;
         let mut rpc = Rpc::connect(validators[round % 4].port).await?;
         let mut theirs = vec![latency(async || rpc.send("commit", 1).await).await?];
@@ -226,9 +184,9 @@ async fn compare(members: &Members<'_>, peer: Option<&Path>, rounds: u32) -> Res
 }
 
 /// Kills the primary while a client appends, and prints the longest time of an append.
-async fn kill_primaries(members: &mut Members<'_>, rounds: u32) -> Result<()> {
-    let (ledgers, mut pauses) = (members.create("killed")?, Vec::new());
-    let client = members.client(0)?.keyspace("killed").map_err(wrong)?;
+async fn kill_primaries(members: &mut Members, rounds: u32) -> Result<()> {
+    let (ledgers, mut pauses) = (create(members, "killed")?, Vec::new());
+    let client = members.client(0..4)?.keyspace("killed").map_err(wrong)?;
     for round in 0..rounds as usize {
         let described = client.ledger_describe(LedgerDescribeRequest {}).await.map_err(wrong)?;
         let primary = described.replicas.iter().find(|it| it.primary);
@@ -252,8 +210,8 @@ async fn kill_primaries(members: &mut Members<'_>, rounds: u32) -> Result<()> {
 }
 
 /// Fills a ledger: a million entries of 256 bytes, and then entries of 32 bytes. It ends the members.
-async fn measure_large(mut members: Members<'_>, millions: u64) -> Result<()> {
-    let (ledgers, mut memory) = (members.create("large")?, Vec::new());
+async fn measure_large(mut members: Members, millions: u64) -> Result<()> {
+    let (ledgers, mut memory) = (create(&members, "large")?, Vec::new());
     for million in 0..millions {
         let bytes = if million == 0 { 256 } else { 32 };
         load(&ledgers, (8, 1_000, bytes), |count| count < MILLION / 8).await?;
@@ -305,14 +263,8 @@ fn measure_proofs(
 pub fn run(
     LedgerArguments { quorate_bin, cometbft_bin, rounds, millions }: &LedgerArguments,
 ) -> Result<()> {
-    let directory = tempfile::Builder::new().prefix("bench-ledger").tempdir_in("target");
-    let directory = directory.map_err(io_failure("create a directory in target"))?;
-    let directory = &directory.path().canonicalize().map_err(io_failure("find target"))?;
-    let binary = quorate_bin.canonicalize().map_err(file_failure("find", quorate_bin))?;
-    let mut members = Members { binary, directory, ports: free_ports(8)?, servers: Vec::new() };
-    members.servers = (0..4).map(|node| members.serve(node)).collect::<Result<_>>()?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.map_err(io_failure("start a runtime"))?.block_on(async {
+    let mut members = Members::start(quorate_bin, 4, &[], None)?;
+    block_on(async {
         compare(&members, cometbft_bin.as_deref(), *rounds).await?;
         kill_primaries(&mut members, *rounds).await?;
         if *millions > 0 { measure_large(members, *millions).await } else { Ok(()) }

@@ -1,4 +1,6 @@
-//! `xtask bench etcd`: compares the performance of Quorate and a real etcd in one run.
+//! `xtask bench`: all benchmarks of whole members. Each has its module.
+//!
+//! `xtask bench etcd` compares the performance of Quorate and a real etcd in one run.
 //!
 //! Figures measured on different days also compare the state of the machine on those days. So both systems run here at
 //! the same time, on the same disk, and are measured alternately: each line of the report is measured A B A B, and the
@@ -22,18 +24,23 @@
 
 mod access;
 mod binaries;
+mod calls;
 mod cluster;
 mod cometbft;
 mod connection;
+mod consul;
 mod cpu;
 mod dataset;
+mod discovery;
 mod durability;
 mod failure;
 mod gateway;
 mod gateway_faults;
+mod ids;
 mod ledger;
 mod lines;
 mod load;
+mod members;
 mod null_server;
 mod profile;
 mod progress;
@@ -43,6 +50,7 @@ mod run;
 mod server;
 mod streams;
 mod syncs;
+mod tables;
 mod testbed;
 mod writes;
 
@@ -50,6 +58,7 @@ use std::error::Error;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use members::{Effort, block_on};
 
 /// The options of `xtask bench`.
 #[derive(Args)]
@@ -70,6 +79,36 @@ enum Command {
     Gateway(gateway::GatewayArguments),
     /// Measure a ledger against CometBFT.
     Ledger(ledger::LedgerArguments),
+    /// Measure ids against Hazelcast.
+    Ids {
+        #[command(flatten)]
+        effort: Effort,
+        /// From `mvn dependency:copy -Dartifact=com.hazelcast:hazelcast:5.7.0 -DoutputDirectory=.`
+        #[arg(long)]
+        hazelcast_jar: PathBuf,
+    },
+    /// Measure shards and many keyspaces against one group.
+    Groups(Effort),
+    /// Measure serial keys against a strong keyspace.
+    Serial(Effort),
+    /// Measure what each kind of keyspace and each level costs one client.
+    Levels(Effort),
+    /// Measure requests among a million keys against those among 100,000.
+    Sizes(Effort),
+    /// Measure one member on two cores against one.
+    Cores(Effort),
+    /// Measure writes during a backup against writes without one.
+    Backup {
+        #[command(flatten)]
+        effort: Effort,
+        /// The kind of keyspace.
+        #[arg(long, default_value = "strong", value_parser = ["strong", "sharded", "eventual", "causal"])]
+        kind: String,
+    },
+    /// Measure DNS answers, health checks and waiting clients; needs dnsperf.
+    Discovery(Effort),
+    /// Measure 10,000 blocking queries of Consul's clients; needs `ulimit -n 20000`.
+    Consul(Effort),
     /// Answer every call of the key-value service with an empty message (the `null` lines start this themselves).
     #[command(hide = true)]
     NullServer,
@@ -145,6 +184,17 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         Command::Streams(arguments) => streams::run(arguments)?,
         Command::Gateway(arguments) => gateway::run(arguments)?,
         Command::Ledger(arguments) => ledger::run(arguments)?,
+        Command::Ids { effort, hazelcast_jar } => block_on(ids::run(effort, hazelcast_jar))?,
+        Command::Groups(effort) => block_on(tables::groups(effort))?,
+        Command::Serial(effort) => block_on(tables::serial(effort))?,
+        Command::Levels(effort) => block_on(tables::levels(effort))?,
+        Command::Sizes(effort) => block_on(tables::sizes(effort))?,
+        Command::Cores(effort) => block_on(tables::cores(effort))?,
+        Command::Backup { effort, kind } => block_on(tables::backup(effort, kind))?,
+        Command::Discovery(effort) => {
+            block_on(async { discovery::run(effort).await.map_err(failure::wrong) })?
+        }
+        Command::Consul(effort) => consul::run(effort)?,
         Command::Instance { port, millis } => gateway_faults::instance(*port, *millis)?,
         Command::NullServer => null_server::serve()?,
     }

@@ -7,6 +7,7 @@
 use super::cluster::free_ports;
 use super::cpu;
 use super::failure::{Failure, Result, io_failure};
+use super::members::median;
 use super::server::{Server, member_flags};
 use clap::Args;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -112,11 +113,6 @@ fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
     let mut command = lone_member(binary, directory, [ports[1], ports[2]]);
     command.arg(format!("--listen-redis-urls=redis://127.0.0.1:{}", ports[0]));
     Server::start("quorate", ports[0], &mut command, directory)?.ready()
-}
-
-pub fn median(rates: &mut [f64]) -> f64 {
-    rates.sort_by(f64::total_cmp);
-    rates[rates.len() / 2]
 }
 
 /// Starts redis and Quorate without data, in a directory that must outlive them.

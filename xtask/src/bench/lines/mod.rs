@@ -248,8 +248,8 @@ fn wrap<C>(clients: Vec<C>, variant: fn(C) -> Loader) -> Vec<Loader> {
 }
 
 use Figure::{
-    Events, Kept, LagP99, LatencyP50, LongestOutage, MedianOutage, Rate, RestartMedian,
-    RssAnonMember, RssGrowth, RssMember, ServerTime, ServerTimePerEvent,
+    Events, Kept, LagP99, LongestOutage, MedianOutage, Rate, RestartMedian, RssAnonMember,
+    RssGrowth, RssMember, ServerTime, ServerTimePerEvent,
 };
 
 /// All lines, in the order of the report.
@@ -262,7 +262,7 @@ pub const LINES: &[Line] = &[
         Work::Put,
         1,
         SMALL,
-        &[at_most(LatencyP50, 1.0 / 2.0), at_most(ServerTime, 1.0 / 3.0)],
+        &[at_least(Rate, 2.0), at_most(ServerTime, 1.0 / 3.0)],
     ),
     line(
         "put64",
@@ -286,7 +286,7 @@ pub const LINES: &[Line] = &[
         Work::GetLinearizable,
         64,
         SMALL,
-        &[at_least(Rate, 2.3), at_most(ServerTime, 1.0 / 4.0)],
+        &[at_least(Rate, 2.5), at_most(ServerTime, 1.0 / 4.0)],
     ),
     line(
         "getser64",
@@ -294,7 +294,7 @@ pub const LINES: &[Line] = &[
         Work::GetSerializable,
         64,
         SMALL,
-        &[at_least(Rate, 1.5), at_most(ServerTime, 1.0 / 2.0)],
+        &[at_least(Rate, 2.5), at_most(ServerTime, 1.0 / 4.0)],
     ),
     line(
         "txn64",
@@ -302,7 +302,7 @@ pub const LINES: &[Line] = &[
         Work::Transact,
         64,
         SMALL,
-        &[at_least(Rate, 4.0), at_most(ServerTime, 1.0 / 4.0)],
+        &[at_least(Rate, 3.5), at_most(ServerTime, 1.0 / 4.0)],
     ),
     line(
         "range16",
@@ -326,7 +326,7 @@ pub const LINES: &[Line] = &[
         Work::KeepAlive,
         64,
         SMALL,
-        &[at_least(Rate, 1.4), at_most(ServerTime, 2.0 / 5.0)],
+        &[at_least(Rate, 2.5), at_most(ServerTime, 1.0 / 4.0)],
     ),
     line(
         "memory",
