@@ -420,7 +420,7 @@ impl Hasher for Digest {
     }
 
     fn write_u64(&mut self, number: u64) {
-        // Most numbers are short lengths, and a zero byte only multiplies.
+        // Most numbers are below 256. In FNV-1a, each of their seven zero bytes is one multiplication by the prime.
         match u8::try_from(number) {
             Ok(byte) => {
                 self.0 = (self.0 ^ u64::from(byte)).wrapping_mul(const { PRIME.wrapping_pow(8) })

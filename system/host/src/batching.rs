@@ -10,7 +10,7 @@ use std::time::Duration;
 /// How long a small and a large batch hold back the next one at most. On slow links and disks, many batches are under
 /// way.
 const HOLDS: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(10));
-/// A large batch shows a busy member, whose answers are late because of its processors.
+/// The hold grows by this time for each request of a batch: large batches mean a busy member, which answers late.
 const HOLD_FOR_EACH: Duration = Duration::from_micros(500);
 
 /// Decides when the next batch may leave.
