@@ -21,7 +21,7 @@ fn traces() -> Vec<u64> {
         assert!(counts["answered"] >= 10, "{}: {counts:?}", world.entry.name);
         trace
     };
-    WORLDS.iter().zip(0..).map(trace).collect()
+    WORLDS.iter().zip(1..).map(trace).collect()
 }
 
 #[test]
