@@ -11,7 +11,7 @@
 //! | apply-1 and more | do the same for the other groups; two to eight, by the number of processors | the same |
 //! | bulk ([`bulk`]) | reads the log and snapshots | slow followers |
 //! | catalogue ([`catalogue`]) | opens and removes groups | changes of the catalogue |
-//! | replicas ([`replica_thread`]) | runs the replicas of leaderless keyspaces | requests, messages, durable writes |
+//! | replicas-0 and more ([`replica_thread`]) | run leaderless keyspaces; two to eight | requests, messages, writes |
 //! | ledgers ([`ledger`]) | runs the replicas of ledgers, and checks their signatures | the same |
 //!
 //! A thread that brings work for the core or for an apply thread does that work itself while the owner is idle

@@ -238,7 +238,7 @@ fn start_others(
     journals: replicas::Journals,
 ) -> std::io::Result<()> {
     let Member { stopping, services, .. } = &**member;
-    let replicas = crate::replica_thread::Thread::new(member.clone(), Clock::start());
+    let replicas = crate::replica_thread::start(member)?;
     let parts = (member.clone(), directory.clone());
     let ledgers = move || crate::ledger_thread::run(parts.0, parts.1, journals);
     let mut threads = vec![("core", core)];
@@ -247,9 +247,9 @@ fn start_others(
         ("bulk", stopping.bulk.start(log.reader(), services.fatal.clone())?),
         ("log", log_writer::start(member, log, end, directory.clone())?),
         ("catalogue", catalogue::start(member.clone(), directory)?),
-        ("replicas", quorate_env::thread("replicas", move || replicas.run())?),
-        ("ledgers", quorate_env::thread("ledgers", ledgers)?),
     ]);
+    threads.extend(replicas.into_iter().map(|thread| ("replicas", thread)));
+    threads.push(("ledgers", quorate_env::thread("ledgers", ledgers)?));
     *stopping.threads.lock().expect("no holder of this lock panics") = threads;
     Ok(())
 }

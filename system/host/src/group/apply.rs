@@ -50,14 +50,18 @@ impl Queue {
     }
 }
 
+/// The number of threads over which keyspaces of one kind are spread: one for every two processors, but at least two.
+pub fn threads_for_keyspaces() -> usize {
+    (quorate_env::processors() / 2).clamp(2, 8)
+}
+
 /// The queues of all apply threads.
 pub struct ApplyQueues(Vec<Arc<ApplyQueue>>);
 
 impl Default for ApplyQueues {
-    /// One for group 0, and for the other groups one for every two processors, but at least two.
+    /// One for group 0, and those for the other groups.
     fn default() -> ApplyQueues {
-        let others = (quorate_env::processors() / 2).clamp(2, 8);
-        ApplyQueues((0..=others).map(|_| Arc::default()).collect())
+        ApplyQueues((0..=threads_for_keyspaces()).map(|_| Arc::default()).collect())
     }
 }
 

@@ -1,4 +1,4 @@
-//! The thread that runs the replicas of all leaderless keyspaces of this member.
+//! The threads that run the replicas of leaderless keyspaces. Each has its own keyspaces and connections.
 
 mod causal;
 
@@ -7,19 +7,20 @@ use crate::clock::Clock;
 use crate::log_writer::Journal;
 use crate::replica_links::ReplicaLinks;
 use crate::replicas::cut::RecordedCut;
-use crate::replicas::{Group, Inbox, Node, Opened, Published, Work, locked};
+use crate::replicas::{Group, Inbox, Node, Opened, Published, Work, WorkQueue, locked};
 use crate::shared::Services;
 use quorate_base::{Batch, Dice, Input, Instant, NodeId, Turn};
 use quorate_eventual::{Event, Limit, Message, Request, Start, Told, Upkeep};
 use quorate_node::GroupId;
 use quorate_quorum::Config;
 use quorate_quorum::Usage;
+use quorate_snapshot::cut::KnownCut;
 use quorate_storage::Record;
-use quorate_storage::engine::{Generations, RowCache};
+use quorate_storage::engine::Generations;
 use quorate_store::{CUT_LEVEL, Engine, Keyspace, Keyspaces};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -35,16 +36,18 @@ const WARN: Duration = Duration::from_secs(60);
 const UNSYNCED: u64 = 100_000;
 /// The journal of a replica without new writes keeps at most this many.
 const UNSYNCED_AT_REST: u64 = 1_000;
-/// The size of the row cache that all replicas share.
-const ROW_CACHE_BYTES: u64 = 32 << 20;
 
-/// The thread before its start.
-pub struct Thread {
+/// A thread before its start.
+struct Thread {
     member: Arc<Member>,
     clock: Clock,
     /// Gives each run of a replica a random name.
     dice: Dice,
-    cut: RecordedCut,
+    queue: Arc<WorkQueue>,
+    /// The cut that the nodes of this thread have recorded.
+    cut: KnownCut,
+    /// The newest cut of all threads.
+    stored_cut: Arc<Mutex<RecordedCut>>,
 }
 
 /// The node of one keyspace.
@@ -78,8 +81,6 @@ struct Worker {
     waiting: Vec<Opened>,
     /// Replicas that close when they are idle.
     closing: Vec<GroupId>,
-    /// The row cache, which is created for the first replica.
-    rows: Option<Arc<RowCache>>,
     /// The members that gossip suspects.
     suspects: BTreeSet<NodeId>,
     /// The suspects, and the members whose connections have failed. A connection tells of a killed process sooner than
@@ -92,24 +93,30 @@ struct Worker {
     links: ReplicaLinks,
 }
 
-impl Thread {
-    /// A thread for the leaderless keyspaces of this member.
-    pub fn new(member: Arc<Member>, clock: Clock) -> Thread {
-        let dice = member.dice.lock().expect("no holder of this lock panics").fork(2);
-        let cut = RecordedCut::open(&member.data_dir);
-        member.services.cuts.learn(cut.known.0);
-        Thread { member, clock, dice, cut }
-    }
+/// Starts the threads of a member.
+pub fn start(member: &Arc<Member>) -> std::io::Result<Vec<quorate_env::Thread>> {
+    let stored = RecordedCut::open(&member.data_dir);
+    let (cut, stored_cut) = (stored.known, Arc::new(Mutex::new(stored)));
+    member.services.cuts.learn(cut.0);
+    let mut dice = locked(&member.dice).fork(2);
+    let start = |(at, queue): (usize, &Arc<WorkQueue>)| {
+        let (member, queue, stored_cut) = (member.clone(), queue.clone(), stored_cut.clone());
+        let (clock, dice) = (Clock::start(), Dice::new(dice.next_u64()));
+        let thread = Thread { member, clock, dice, queue, cut, stored_cut };
+        quorate_env::thread(&format!("replicas-{at}"), move || thread.run())
+    };
+    member.services.replicas.queues.iter().enumerate().map(start).collect()
+}
 
+impl Thread {
     /// Runs until the groups are stopped.
-    pub async fn run(self) {
+    async fn run(self) {
         let worker = Worker {
             thread: self,
             running: BTreeMap::new(),
             waiting: Vec::new(),
             catalogue: Arc::default(),
             closing: Vec::new(),
-            rows: None,
             suspects: BTreeSet::new(),
             avoided: BTreeSet::new(),
             warns_at: Instant(0),
@@ -130,7 +137,7 @@ impl Worker {
         loop {
             // Lets the sockets run between two turns.
             tokio::task::yield_now().await;
-            let work = self.services().replicas.take();
+            let work = self.thread.queue.take();
             if work.stop {
                 return;
             }
@@ -161,7 +168,7 @@ impl Worker {
 
     async fn wait(&self, tends: Instant) {
         let timeouts = self.timeouts().map(|(_, at)| at);
-        let more = self.services().replicas.wake.notified();
+        let more = self.thread.queue.wake.notified();
         match timeouts.chain((!self.running.is_empty()).then_some(tends)).min() {
             None => more.await,
             Some(at) => {
@@ -173,11 +180,11 @@ impl Worker {
     fn work(&mut self, mut work: Work, now: Instant) {
         // The member has learned the cuts that came with this work before the work was queued.
         let known = self.services().cuts.known();
-        if std::mem::replace(&mut self.thread.cut.known, known) != known {
+        if std::mem::replace(&mut self.thread.cut, known) != known {
             self.tell_cuts(self.running.keys().copied().collect(), now);
         }
         if !(self.running.is_empty() && self.waiting.is_empty() && work.opened.is_empty()) {
-            self.thread.cut.store();
+            locked(&self.thread.stored_cut).store(known);
         }
         self.follow_catalogue(work.suspects.take(), now);
         for opened in std::mem::take(&mut self.waiting).into_iter().chain(work.opened.drain(..)) {
@@ -224,7 +231,7 @@ impl Worker {
 
     /// Lets nodes record the newest cut, and drop the pins that nobody holds.
     fn tell_cuts(&mut self, nodes: Vec<GroupId>, now: Instant) {
-        let (newest, held) = (self.thread.cut.known.0, self.services().cuts.held());
+        let (newest, held) = (self.thread.cut.0, self.services().cuts.held());
         for id in nodes {
             let request = Request::Cuts { newest, held: held.clone() };
             self.turn(id, std::iter::once(Input::Request(request)), now);
@@ -265,7 +272,7 @@ impl Worker {
             ..Config::new(self.thread.member.id)
         };
         let dice = Dice::new(self.thread.dice.next_u64());
-        let rows = self.rows.get_or_insert_with(|| RowCache::new(ROW_CACHE_BYTES)).clone();
+        let rows = self.services().replicas.rows().clone();
         let has_older_peers = causal::has_older_peers(&self.thread.member);
         let Some(running) = self.node(opened.id, now) else { return self.waiting.push(opened) };
         let Opened { id, engine, applied, tail, last, generations } = opened;
@@ -342,7 +349,7 @@ impl Worker {
 
     fn send(&mut self, group: GroupId, sends: Vec<(NodeId, Message)>) {
         for (to, message) in sends {
-            let (bytes, cut) = (message.encode(), self.thread.cut.known.for_message());
+            let (bytes, cut) = (message.encode(), self.thread.cut.for_message());
             let has_cut = cut > 0 && self.thread.member.known.has_level(to, CUT_LEVEL);
             let head = (group, if has_cut { cut } else { 0 });
             self.links.send(&self.thread.member, to, head, &bytes);

@@ -28,7 +28,6 @@ pub fn get_head(frame: &mut Bytes) -> Option<(GroupId, u64)> {
 /// The newest cut that the replicas have recorded. It is on disk, so that a restarted member does not take later writes for earlier ones.
 pub struct RecordedCut {
     pub known: KnownCut,
-    stored: KnownCut,
     path: PathBuf,
 }
 
@@ -38,14 +37,16 @@ impl RecordedCut {
         let path = directory.join("cut");
         let stored = quorate_env::fs::read_to_string(&path).ok().and_then(|text| text.parse().ok());
         let known = KnownCut::after_restart(stored.unwrap_or(0));
-        RecordedCut { known, stored: known, path }
+        RecordedCut { known, path }
     }
 
-    /// Writes the number if it has changed. A failure is only logged, because a backup must not stop a member whose disk is full.
-    pub fn store(&mut self) {
-        if std::mem::replace(&mut self.stored, self.known) != self.known
-            && let Err(error) = files::replace(&self.path, self.known.0.to_string().as_bytes())
-        {
+    /// Writes a number if it is newer. A failure is only logged, because a backup must not stop a member whose disk is full.
+    pub fn store(&mut self, cut: KnownCut) {
+        if cut.0 <= self.known.0 {
+            return;
+        }
+        self.known = cut;
+        if let Err(error) = files::replace(&self.path, cut.0.to_string().as_bytes()) {
             tracing::warn!(
                 "cannot store the cut: repeat a running backup if this member restarts: {error}"
             );
@@ -71,8 +72,8 @@ mod tests {
         }
         let directory = tempfile::tempdir().unwrap();
         let mut recorded = RecordedCut::open(directory.path());
-        recorded.known = KnownCut(300);
-        recorded.store();
+        recorded.store(KnownCut(300));
+        recorded.store(KnownCut(299));
         assert_eq!(RecordedCut::open(directory.path()).known, KnownCut(300));
     }
 }

@@ -1,6 +1,6 @@
 //! Runs the replicas of leaderless keyspaces. The rest of the host passes bytes and group ids, and does not know their kind.
 //!
-//! One thread runs the nodes of all leaderless keyspaces ([`crate::replica_thread`]). It is not the core, because a node reads the keys that it merges, and a slow disk
+//! A few threads run the nodes of all leaderless keyspaces ([`crate::replica_thread`]), and each keyspace has one of them. They are not the core, because a node reads the keys that it merges, and a slow disk
 //! must not delay consensus. The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of its
 //! entries are 0. The entries stay in the log until the state engine has their effects on disk.
 //!
@@ -24,13 +24,13 @@ use quorate_node::GroupId;
 use quorate_node::catalogue::RunningGroup;
 use quorate_quorum::Usage;
 use quorate_ring::Layout;
-use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, View};
+use quorate_storage::engine::{Cached, Generations, LsmEngine, Options, Resources, RowCache, View};
 use quorate_storage::{DataDir, Record, WITHOUT_ITS_DATA};
 use quorate_store::Keyspace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 
@@ -38,6 +38,9 @@ pub type Node = quorate_eventual::Node<Cached<LsmEngine>>;
 
 /// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
 const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
+
+/// The size of the row cache.
+const ROW_CACHE_BYTES: u64 = 32 << 20;
 
 /// What clients and the thread share of one keyspace.
 pub struct Group {
@@ -128,11 +131,40 @@ pub struct Replicas {
     pub open: Mutex<BTreeMap<GroupId, Option<u64>>>,
     /// The members that gossip suspects.
     pub suspects: Mutex<BTreeSet<NodeId>>,
+    /// One for each thread.
+    pub queues: Vec<Arc<WorkQueue>>,
+    rows: OnceLock<Arc<RowCache>>,
+}
+
+quorate_storage::send_and_sync!(Replicas { cuts, used, open, suspects, queues, rows });
+
+/// The work that waits for one thread.
+#[derive(Default)]
+pub struct WorkQueue {
     work: Mutex<Work>,
     pub wake: Notify,
 }
 
-quorate_storage::send_and_sync!(Replicas { cuts, used, open, suspects, work, wake });
+impl WorkQueue {
+    /// Adds work, unless the thread has stopped.
+    fn give(&self, change: impl FnOnce(&mut Work)) {
+        let mut work = locked(&self.work);
+        if !work.stop {
+            change(&mut work);
+        }
+        let was_due = std::mem::replace(&mut work.is_due, true);
+        drop(work);
+        if !was_due {
+            self.wake.notify_one();
+        }
+    }
+
+    pub fn take(&self) -> Work {
+        let mut work = locked(&self.work);
+        let stop = work.stop;
+        std::mem::replace(&mut *work, Work { stop, ..Work::default() })
+    }
+}
 
 /// True for a message that brings keys of a move or a repair, and not the write of a client.
 fn copies_keys(body: &Body) -> bool {
@@ -163,31 +195,34 @@ impl crate::Host {
 impl Replicas {
     /// No replicas yet, on a member with these cuts.
     pub fn new(cuts: Arc<Cuts>) -> Replicas {
-        Replicas { cuts, ..Replicas::default() }
+        let queues = (0..crate::group::apply::threads_for_keyspaces()).map(|_| Arc::default());
+        Replicas { cuts, queues: queues.collect(), ..Replicas::default() }
     }
 
-    /// Adds work, unless the thread has stopped.
-    fn give(&self, change: impl FnOnce(&mut Work)) {
-        let mut work = locked(&self.work);
-        if !work.stop {
-            change(&mut work);
-        }
-        let was_due = std::mem::replace(&mut work.is_due, true);
-        drop(work);
-        if !was_due {
-            self.wake.notify_one();
-        }
+    /// The row cache that all replicas and ledgers share. It is created at its first use.
+    pub fn rows(&self) -> &Arc<RowCache> {
+        self.rows.get_or_init(|| RowCache::new(ROW_CACHE_BYTES))
     }
 
-    pub fn take(&self) -> Work {
-        let mut work = locked(&self.work);
-        let stop = work.stop;
-        std::mem::replace(&mut *work, Work { stop, ..Work::default() })
+    /// The queue of the thread that runs a keyspace.
+    fn queue(&self, GroupId(id): GroupId) -> &WorkQueue {
+        &self.queues[(id % self.queues.len() as u64) as usize]
+    }
+
+    /// Passes inputs to their keyspaces. Neighbours for the same keyspace are queued together.
+    fn push_all(&self, inputs: impl Iterator<Item = (GroupId, Input<Node>)>) {
+        let mut inputs = inputs.peekable();
+        while let Some(&(id, _)) = inputs.peek() {
+            let mut run = std::iter::from_fn(|| inputs.next_if(|(next, _)| *next == id));
+            self.queue(id).give(|work| run.by_ref().for_each(|(_, input)| work.push(id, input)));
+            // A thread that has stopped takes nothing.
+            run.for_each(drop);
+        }
     }
 
     /// Passes the question of a client to a keyspace.
     pub fn ask(&self, group: GroupId, request: Request, client: (u64, oneshot::Sender<Told>)) {
-        self.give(|work| {
+        self.queue(group).give(|work| {
             let inbox = work.inboxes.entry(group).or_default();
             inbox.inputs.push(Input::Request(request));
             inbox.clients.push(client);
@@ -224,15 +259,17 @@ impl Replicas {
         locked(&self.open).iter().map(|(id, finished)| (*id, running(*finished))).collect()
     }
 
-    /// Lets the thread look for new layouts and limits.
+    /// Lets the threads look for new layouts and limits.
     pub fn catalogue_changed(&self) {
-        self.give(|_| {});
+        self.queues.iter().for_each(|queue| queue.give(|_| {}));
     }
 
     /// Names the members that gossip suspects. Routing avoids them, and writes leave hints for them at once.
     pub fn suspect(&self, suspects: BTreeSet<NodeId>) {
         locked(&self.suspects).clone_from(&suspects);
-        self.give(|work| work.suspects = Some(suspects));
+        for queue in &self.queues {
+            queue.give(|work| work.suspects = Some(suspects.clone()));
+        }
     }
 
     /// True if gossip suspects a member.
@@ -279,7 +316,7 @@ impl Replicas {
         let tail = tail.into_iter().skip(known).collect();
         locked(&self.open).insert(id, None);
         let opened = Opened { id, engine, applied, tail, last, generations };
-        self.give(|work| work.opened.push(opened));
+        self.queue(id).give(|work| work.opened.push(opened));
         Ok(applied)
     }
 
@@ -311,25 +348,19 @@ impl Replicas {
     /// Ends the work of a group. [`crate::catalogue_signal::CatalogueSignal::ended`] follows.
     pub fn close(&self, id: GroupId) {
         locked(&self.open).remove(&id);
-        self.give(|work| work.closed.push(id));
+        self.queue(id).give(|work| work.closed.push(id));
     }
 
     /// These writes are durable, and those before them.
     pub fn durable(&self, writes: Vec<(GroupId, Ticket)>) {
-        if !writes.is_empty() {
-            self.give(|work| {
-                for (group, ticket) in writes {
-                    work.push(group, Input::Durable(ticket));
-                }
-            });
-        }
+        self.push_all(writes.into_iter().map(|(group, ticket)| (group, Input::Durable(ticket))));
     }
 
     /// Asks a group to free its journal. False if it is not a leaderless keyspace.
     pub fn trim(&self, id: GroupId) -> bool {
         let is_open = locked(&self.open).contains_key(&id);
         if is_open {
-            self.give(|work| {
+            self.queue(id).give(|work| {
                 work.trims.insert(id);
             });
         }
@@ -355,17 +386,14 @@ impl Replicas {
         let mut messages =
             frames.into_iter().map(decode).collect::<Result<Vec<_>, DecodeError>>()?;
         messages.retain(|(_, message)| takes_copies || !copies_keys(&message.body));
-        self.give(|work| {
-            for (group, message) in messages {
-                work.push(group, Input::Received { from, message });
-            }
-        });
+        let received = |(group, message)| (group, Input::Received { from, message });
+        self.push_all(messages.into_iter().map(received));
         Ok(())
     }
 
-    /// Asks the thread to end.
+    /// Asks the threads to end.
     pub fn stop(&self) {
-        self.give(|work| work.stop = true);
+        self.queues.iter().for_each(|queue| queue.give(|work| work.stop = true));
     }
 }
 
