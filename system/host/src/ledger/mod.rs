@@ -13,7 +13,7 @@ use bytes::Bytes;
 use quorate_base::{NodeId, Ticket};
 use quorate_ledger::{Error, Event, Founding, Newest, Operation, Policy, Reader};
 use quorate_node::GroupId;
-use quorate_storage::engine::View;
+use quorate_storage::engine::{Cached, View};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -40,7 +40,7 @@ pub(crate) fn is_ledger(group: GroupId) -> bool {
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct State {
-    pub(crate) view: View,
+    pub(crate) view: Cached<View>,
     pub(crate) newest: Option<Arc<Newest>>,
     /// The policy up to the present epoch.
     pub policy: Arc<Policy>,
@@ -54,7 +54,7 @@ pub struct State {
 
 impl State {
     /// Reads entries and proofs.
-    pub fn reader(&self) -> Reader<'_, View> {
+    pub fn reader(&self) -> Reader<'_, Cached<View>> {
         Reader::knowing(&self.view, self.newest.as_deref())
     }
 }

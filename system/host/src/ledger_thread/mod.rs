@@ -140,7 +140,9 @@ impl LedgerThread {
         let path = self.directory.create_group(group.0).map_err(storage)?;
         let generations =
             Generations::open_with(&path, ENGINE, &member.resources).map_err(storage)?;
-        let engine = generations.open_current().map_err(storage)?;
+        // All proofs read the same few records of the upper levels of the tree.
+        let rows = member.services.replicas.rows();
+        let engine = rows.before(generations.open_current().map_err(storage)?);
         let keys = keys::load(&member.data_dir).map_err(storage)?;
         let node = Replica::new(member.id, keys, policy, engine, writes)?;
         tracing::info!(ledger = node.policy().origin(), "this member keeps a ledger");

@@ -11,7 +11,7 @@ use quorate_ledger::liar::Liar;
 use quorate_ledger::{Error, Event, Message, Reader, Replica, Request, Write};
 use quorate_node::GroupId;
 use quorate_storage::Record;
-use quorate_storage::engine::{Generations, LsmEngine};
+use quorate_storage::engine::{Cached, Generations, LsmEngine};
 use quorate_store::Engine as _;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const JOURNAL_BYTES: [usize; 2] = [64 << 20, 1 << 20];
 const LACKS_KEY: &str =
     "the data directory lacks the key that the roster has for this member: approve its present one";
 
-type Node = Replica<LsmEngine>;
+type Node = Replica<Cached<LsmEngine>>;
 
 pub struct Running {
     group: GroupId,
