@@ -106,6 +106,10 @@ pub trait Cluster {
     fn memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T;
     /// Makes calls to groups at the same time, and returns their results in the same order. Each call ends after a bounded time.
     fn call(&self, calls: Vec<(u64, Call)>) -> impl Future<Output = Vec<Result<Reply, Lost>>>;
+    /// Answers a query at once from this member's replica of a group, which may be behind. `None` without a replica.
+    fn ask_own_replica(&self, _group: u64, _query: &Query) -> Option<Reply> {
+        None
+    }
     /// Begins [`Chore::run`] in the background.
     fn later(&self, chore: Chore);
     /// Waits for some milliseconds.

@@ -188,6 +188,32 @@ async fn read_twice(
     Ok(plan.decide(&votes).map_err(|error| Setback::Final(Error::Refused(error)))?.0)
 }
 
+/// Refuses an attempt that meets a lock or a newer version in this member's replicas. It would fail in that shard, and
+/// hold up other transactions with its locks in the other shards.
+///
+/// An old replica is enough: a replaced version never returns, and the wait for a released lock ends soon.
+fn check_own_replicas(
+    cluster: &impl Cluster,
+    plan: &Plan<'_>,
+    route: &Route,
+) -> Result<(), Setback> {
+    let mut result = Ok(());
+    for (group, part) in route.groups.iter().zip(&plan.parts) {
+        let query = Query::Validate { part: part.clone(), revision: i64::MAX };
+        let Some(Reply::Refused(error)) = cluster.ask_own_replica(*group, &query) else { continue };
+        match error {
+            StoreError::Shard(ShardError::Outdated(_)) => {
+                return Err(Setback::Refused(*group, error));
+            }
+            StoreError::Shard(ShardError::Locked(_)) => {
+                result = Err(Setback::Refused(*group, error))
+            }
+            _ => {}
+        }
+    }
+    result
+}
+
 async fn with_locks(
     cluster: &impl Cluster,
     request: &Request,
@@ -195,6 +221,9 @@ async fn with_locks(
     route: &Route,
     attempts: &Attempts,
 ) -> Result<Outcome, Setback> {
+    if !attempts.queues() {
+        check_own_replicas(cluster, plan, route)?;
+    }
     let prepare = |(group, part): (&u64, &Part)| {
         let mut part = part.clone();
         // A repeat looks for the operation id at the owner of the first key. A lock on a range does not prove that the home owns that key, but this read does.

@@ -24,6 +24,7 @@
 //! - A transaction that meets a lock releases its own locks and waits. After six such attempts it *queues*: it visits the shards in their order and keeps its
 //!   place in each. The order rules out deadlocks.
 //! - A transaction that requires an old version of a key, and has no branch for failure, fails without locks.
+//! - Before it prepares, a coordinator looks for locks and newer versions in the replicas of its own member.
 //! - Every shard checks that it owns the keys of a request, so a coordinator can use an old map. A move ([`Mover`]) is a transaction of all shards that changes
 //!   some keys and the map together.
 //!

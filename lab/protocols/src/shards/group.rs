@@ -49,7 +49,7 @@ pub(super) fn read(view: &View<MemView>, range: KeyRange) -> Vec<KeyValue> {
 pub(super) struct Group {
     pub store: Store,
     /// The state on disk, and the entries after it.
-    synced: (MemEngine, View<MemView>),
+    pub synced: (MemEngine, View<MemView>),
     log: Vec<Action>,
     pub leader: NodeId,
     /// False after a crash of the leader.

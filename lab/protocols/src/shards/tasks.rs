@@ -3,7 +3,7 @@
 use super::members::{State, Wait};
 use quorate_base::{Instant, NodeId};
 use quorate_shard::{Call, Chore, Cluster, Goal, Lost, Memory};
-use quorate_store::shard::{Reply, Step};
+use quorate_store::shard::{Query, Reply, Step};
 use std::cell::{Cell, RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::future::{pending, poll_fn};
@@ -200,6 +200,13 @@ impl Cluster for Reach {
             results.push(wait.result().await);
         }
         results
+    }
+
+    /// By its number, a member has current replicas, old ones, or none.
+    fn ask_own_replica(&self, group: u64, query: &Query) -> Option<Reply> {
+        let state = self.sim.state();
+        let group = state.groups.get(&group)?;
+        [&group.store.view, &group.synced.1].get(self.node.0 as usize % 3)?.query(query).ok()
     }
 
     fn later(&self, chore: Chore) {

@@ -187,7 +187,10 @@ impl<V: EngineRead> View<V> {
         if revision < self.compacted() {
             return Ok(Reply::Changed);
         }
-        for change in self.reader().changes(revision.saturating_add(1), self.revision()) {
+        if revision >= self.revision() {
+            return Ok(Reply::Done);
+        }
+        for change in self.reader().changes(revision + 1, self.revision()) {
             let key = change?.key;
             if locks.iter().any(|lock| lock.range.contains(&key)) {
                 return Ok(Reply::Changed);

@@ -10,7 +10,7 @@ use quorate_member::route::Route;
 use quorate_member::service::Service;
 use quorate_shard::{Call, Chore, Cluster, Lost, Memory};
 use quorate_store::codec;
-use quorate_store::shard::{Codec, Reply};
+use quorate_store::shard::{Codec, Query, Reply};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -82,6 +82,10 @@ impl Cluster for Reach {
 
     async fn call(&self, calls: Vec<(u64, Call)>) -> Vec<Result<Reply, Lost>> {
         join_all(calls.into_iter().map(|(group, call)| self.call_one(group, call))).await
+    }
+
+    fn ask_own_replica(&self, group: u64, query: &Query) -> Option<Reply> {
+        kept(&self.whole.service, group)?.view().query(query).ok()
     }
 
     fn later(&self, chore: Chore) {
