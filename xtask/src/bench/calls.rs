@@ -7,6 +7,7 @@
 use super::failure::{Result, io_failure, wrong};
 use super::members::{Effort, Members, median, quantile};
 use quorate_base::Dice;
+use quorate_client::data::Session;
 use quorate_client::native::{DataPutRequest, Operation};
 use quorate_client::{Data, WriteError};
 use quorate_store::ShardMap;
@@ -27,6 +28,8 @@ pub enum Call {
     Put(u64),
     /// A get of one of so many keys.
     Get(u64),
+    /// A get of a key that the session has just put at another member. The latency is that of the get.
+    GetAfterPut,
     /// One `Transact` with two puts, whose keys are in the same shard or in different ones.
     Commit { is_in_one_shard: bool },
     /// A `transaction` that reads and writes two of so many keys.
@@ -93,6 +96,8 @@ pub async fn fill(data: &Data, keys: u64) -> Result<()> {
 /// One client.
 struct Caller {
     data: Data,
+    /// The same keyspace at the next member.
+    elsewhere: Data,
     number: usize,
     dice: Dice,
     /// The value of its own key.
@@ -100,15 +105,23 @@ struct Caller {
 }
 
 impl Caller {
+    /// Makes one call. It sets `begun` anew after work that does not count.
     async fn perform(
         &mut self,
         call: Call,
+        begun: &mut Instant,
     ) -> std::result::Result<(), Box<dyn Error + Send + Sync>> {
         let Caller { data, dice, .. } = self;
         match call {
             Call::Put(keys) => drop(data.put(key(dice.below(keys)), VALUE).await?),
             Call::Get(keys) => {
                 drop(data.get(key(dice.below(keys))).await?.value.ok_or("a key is missing")?)
+            }
+            Call::GetAfterPut => {
+                let session = Session::new();
+                self.elsewhere.clone().in_session(&session).put(key(0), VALUE).await?;
+                *begun = Instant::now();
+                data.clone().in_session(&session).get(key(0)).await?;
             }
             Call::Commit { is_in_one_shard } => {
                 let (map, first) = (ShardMap::of(SHARDS), key(dice.below(100_000)));
@@ -144,8 +157,9 @@ impl Caller {
     async fn run(mut self, call: Call, until: Instant) -> (Vec<f64>, Vec<String>) {
         let (mut times, mut errors) = (Vec::new(), Vec::new());
         while times.is_empty() || Instant::now() < until {
-            let begun = Instant::now();
-            errors.extend(self.perform(call).await.err().map(|error| error.to_string()));
+            let mut begun = Instant::now();
+            errors
+                .extend(self.perform(call, &mut begun).await.err().map(|error| error.to_string()));
             times.push(begun.elapsed().as_secs_f64() * 1e3);
         }
         (times, errors)
@@ -156,15 +170,16 @@ impl Line<'_> {
     /// Connected clients. Each has a number of its own in the whole run.
     async fn callers(&self, count: usize, next: &mut usize) -> Result<Vec<Caller>> {
         let mut callers = Vec::new();
-        let nodes = self.members.servers.len();
+        let nodes = self.members.endpoints.len();
         let clients =
             (0..nodes).map(|node| self.members.client([node])).collect::<Result<Vec<_>>>()?;
         for number in *next..*next + count {
-            let client =
-                clients[number % nodes].keyspace(self.keyspaces[number % self.keyspaces.len()]);
-            let data = (self.level)(client.map_err(wrong)?.data());
+            let keyspace = self.keyspaces[number % self.keyspaces.len()];
+            let at = |node: usize| clients[node % nodes].keyspace(keyspace).map_err(wrong);
+            let (data, elsewhere) = ((self.level)(at(number)?.data()), at(number + 1)?.data());
             data.get("connect").await.map_err(wrong)?;
-            callers.push(Caller { data, number, dice: Dice::new(number as u64), last: None });
+            let dice = Dice::new(number as u64);
+            callers.push(Caller { data, elsewhere, number, dice, last: None });
         }
         *next += count;
         Ok(callers)
@@ -189,7 +204,11 @@ impl Line<'_> {
             errors.extend(failed);
         }
         if let Some(first) = errors.first() {
-            eprintln!("{}: {} calls have failed: {first}", self.name, errors.len());
+            let failed = format!("{}: {} calls have failed: {first}", self.name, errors.len());
+            if calls == 0 {
+                return Err(wrong(failed));
+            }
+            eprintln!("{failed}");
         }
         let calls = calls as f64;
         rounds.rates.push(calls / begun.elapsed().as_secs_f64());
@@ -201,7 +220,7 @@ impl Line<'_> {
 
 /// Measures the lines, and prints their table.
 pub async fn report(effort: &Effort, lines: &[Line<'_>]) -> Result<()> {
-    let mut results = Vec::from_iter(lines.iter().map(|_| (0, Rounds::default())));
+    let mut results = Vec::from_iter((0..lines.len()).map(|at| (at << 20, Rounds::default())));
     for round in 1..=effort.rounds {
         eprintln!("round {round} of {}", effort.rounds);
         for (line, (next, rounds)) in lines.iter().zip(&mut results) {
@@ -214,7 +233,10 @@ pub async fn report(effort: &Effort, lines: &[Line<'_>]) -> Result<()> {
         let [rate, cost, syncs] =
             [&mut rounds.rates, &mut rounds.costs, &mut rounds.syncs].map(|it| median(it));
         let [usual, slow] = [0.5, 0.99].map(|share| quantile(&mut rounds.milliseconds, share));
-        print!("{:<44} {rate:>8.0} {usual:>10.2} {slow:>8.2} {cost:>14.1} {syncs:>6.2}", line.name);
+        print!("{:<44} {rate:>8.0} {usual:>10.2} {slow:>8.2}", line.name);
+        if !line.members.servers.is_empty() {
+            print!(" {cost:>14.1} {syncs:>6.2}");
+        }
         if line.is_compared {
             print!(
                 "  {:.2} times the rate at {:.2} times the cost",
@@ -228,7 +250,7 @@ pub async fn report(effort: &Effort, lines: &[Line<'_>]) -> Result<()> {
     Ok(())
 }
 
-/// Prints the time of a plain write and sync on the members' disk.
+/// Prints the time of a plain write and sync on the disk of the target directory.
 pub fn report_disk(members: &Members) -> Result<()> {
     let measure = || {
         let mut file = std::fs::File::create(members.directory().join("synced"))?;

@@ -16,7 +16,7 @@ use quorate_client::ledger::Ledger;
 use quorate_client::native::ledger_client::LedgerClient;
 use quorate_client::native::{LedgerAppendRequest, LedgerDescribeRequest, LedgerSeen};
 use quorate_ledger::{Policy, Reader};
-use quorate_storage::engine::{self, Generations, LsmEngine};
+use quorate_storage::engine::{self, Cached, Generations, LsmEngine, RowCache};
 use quorate_wire::KEYSPACE_METADATA;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -232,12 +232,13 @@ async fn measure_large(mut members: Members, millions: u64) -> Result<()> {
     let directory = quorate_storage::DataDir::open(members.data(0)).map_err(wrong)?;
     let path = directory.group_state_path(1 << 62 | policy.founding().number() >> 2);
     let generations = Generations::open(&path, engine::Options::small()).map_err(wrong)?;
-    measure_proofs(&generations.open_current().map_err(wrong)?, &policy).map_err(wrong)
+    let engine = RowCache::new(32 << 20).before(generations.open_current().map_err(wrong)?);
+    measure_proofs(&engine, &policy).map_err(wrong)
 }
 
 /// Times the proofs of random entries as a member makes them, without the network.
 fn measure_proofs(
-    engine: &LsmEngine,
+    engine: &Cached<LsmEngine>,
     policy: &Policy,
 ) -> std::result::Result<(), quorate_ledger::Error> {
     let (newest, mut dice) = (Reader::new(engine).newest()?, quorate_base::Dice::new(1));

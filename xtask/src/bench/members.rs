@@ -26,9 +26,12 @@ pub struct Effort {
     pub seconds: u64,
 }
 
-/// Running members. They end with this value, and their data is deleted.
+/// Running members.
 pub struct Members {
+    /// Those that the benchmark has started. They end with this value, and their data is deleted.
     pub servers: Vec<Server>,
+    /// The addresses for clients.
+    pub endpoints: Vec<String>,
     /// The program, and the arguments before those of a member.
     program: Vec<PathBuf>,
     flags: Vec<String>,
@@ -38,6 +41,13 @@ pub struct Members {
 }
 
 impl Members {
+    /// The members of a cluster that runs already. Their processor time and their metrics count as 0.
+    pub fn at(binary: &Path, endpoints: Vec<String>) -> Result<Members> {
+        let program = vec![binary.canonicalize().map_err(file_failure("find", binary))?];
+        let (servers, flags, ports) = Default::default();
+        Ok(Members { servers, endpoints, program, flags, ports, directory: data_directory()? })
+    }
+
     /// Starts up to four members with further flags, and waits until they serve. `cores` is a list for `taskset`.
     pub fn start(
         binary: &Path,
@@ -45,15 +55,12 @@ impl Members {
         flags: &[String],
         cores: Option<&str>,
     ) -> Result<Members> {
-        let parent = target_directory();
-        std::fs::create_dir_all(&parent).map_err(file_failure("create", &parent))?;
-        let directory = tempfile::Builder::new().prefix("bench").tempdir_in(&parent);
-        let directory = directory.map_err(file_failure("create a directory in", &parent))?;
+        let ports = free_ports(2 * count)?;
+        let endpoints = ports[..count].iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        let mut members = Members::at(binary, endpoints)?;
         let pinned = cores.into_iter().flat_map(|cores| ["taskset", "-c", cores]);
-        let mut program = Vec::from_iter(pinned.map(PathBuf::from));
-        program.push(binary.canonicalize().map_err(file_failure("find", binary))?);
-        let (ports, flags) = (free_ports(2 * count)?, flags.to_vec());
-        let mut members = Members { servers: Vec::new(), program, flags, ports, directory };
+        members.program.splice(..0, pinned.map(PathBuf::from));
+        (members.ports, members.flags) = (ports, flags.to_vec());
         members.servers = (0..count).map(|node| members.serve(node)).collect::<Result<_>>()?;
         members.servers[0].until("reads", |_| Ok(members.run("keyspace list").is_ok()))?;
         Ok(members)
@@ -88,7 +95,7 @@ impl Members {
 
     /// The address for clients of a member. The numbers wrap around.
     pub fn endpoint(&self, node: usize) -> String {
-        format!("127.0.0.1:{}", self.ports[node % (self.ports.len() / 2)])
+        self.endpoints[node % self.endpoints.len()].clone()
     }
 
     /// Runs a command of `quorate` in [`Members::directory`], and returns its output.
@@ -129,6 +136,14 @@ impl Members {
         };
         self.servers.iter().map(of).sum()
     }
+}
+
+/// A temporary directory for the data of servers. It is in the target directory, because `/tmp` may have no disk.
+pub fn data_directory() -> Result<tempfile::TempDir> {
+    let parent = target_directory();
+    std::fs::create_dir_all(&parent).map_err(file_failure("create", &parent))?;
+    let directory = tempfile::Builder::new().prefix("bench").tempdir_in(&parent);
+    directory.map_err(file_failure("create a directory in", &parent))
 }
 
 /// Runs a benchmark on one thread.

@@ -92,7 +92,13 @@ enum Command {
     /// Measure serial keys against a strong keyspace.
     Serial(Effort),
     /// Measure what each kind of keyspace and each level costs one client.
-    Levels(Effort),
+    Levels {
+        #[command(flatten)]
+        effort: Effort,
+        /// Measure this running cluster, in new keyspaces `costs-*` that are deleted afterwards.
+        #[arg(long, value_delimiter = ',')]
+        endpoints: Vec<String>,
+    },
     /// Measure requests among a million keys against those among 100,000.
     Sizes(Effort),
     /// Measure one member on two cores against one.
@@ -187,7 +193,7 @@ pub fn run(arguments: &Arguments) -> Result<(), Box<dyn Error>> {
         Command::Ids { effort, hazelcast_jar } => block_on(ids::run(effort, hazelcast_jar))?,
         Command::Groups(effort) => block_on(tables::groups(effort))?,
         Command::Serial(effort) => block_on(tables::serial(effort))?,
-        Command::Levels(effort) => block_on(tables::levels(effort))?,
+        Command::Levels { effort, endpoints } => block_on(tables::levels(effort, endpoints))?,
         Command::Sizes(effort) => block_on(tables::sizes(effort))?,
         Command::Cores(effort) => block_on(tables::cores(effort))?,
         Command::Backup { effort, kind } => block_on(tables::backup(effort, kind))?,

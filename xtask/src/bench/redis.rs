@@ -7,7 +7,7 @@
 use super::cluster::free_ports;
 use super::cpu;
 use super::failure::{Failure, Result, io_failure};
-use super::members::median;
+use super::members::{data_directory, median};
 use super::server::{Server, member_flags};
 use clap::Args;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -117,8 +117,7 @@ fn quorate(binary: &Path, directory: &Path, ports: &[u16]) -> Result<Server> {
 
 /// Starts redis and Quorate without data, in a directory that must outlive them.
 fn start(arguments: &RedisArguments) -> Result<(tempfile::TempDir, Server, Server)> {
-    let directory = tempfile::Builder::new().prefix("bench-redis").tempdir_in("target");
-    let directory = directory.map_err(io_failure("create a directory in target"))?;
+    let directory = data_directory()?;
     let ports = free_ports(4)?;
     let redis = redis(directory.path(), ports[3])?;
     let quorate = quorate(&arguments.quorate_bin, directory.path(), &ports)?;

@@ -7,6 +7,7 @@
 
 use super::cluster::{free_ports, lazy_channel};
 use super::failure::{Failure, Result, file_failure, io_failure, rpc_failure};
+use super::members::data_directory;
 use super::server::member_flags;
 use clap::Args;
 use prost::Message;
@@ -356,7 +357,7 @@ pub fn run(arguments: &StreamsArguments) -> Result<()> {
 }
 
 async fn compare(arguments: &StreamsArguments) -> Result<()> {
-    let directory = tempfile::tempdir_in("target").map_err(io_failure("create a directory"))?;
+    let directory = data_directory()?;
     let time = Duration::from_secs(arguments.seconds);
     println!("| appends a second | clients | Quorate | peer | ratio |\n|---|---:|---:|---:|---:|");
     for (name, ours, theirs, binary) in [

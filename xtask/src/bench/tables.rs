@@ -77,14 +77,36 @@ pub async fn serial(effort: &Effort) -> Result<()> {
 }
 
 /// What each kind of keyspace and each level costs one client.
-pub async fn levels(effort: &Effort) -> Result<()> {
-    let members = start(effort, 3, None)?;
-    let write = Line { clients: 1, call: Call::Put(1), ..usual(&members) };
+pub async fn levels(effort: &Effort, endpoints: &[String]) -> Result<()> {
+    let members = match endpoints {
+        [] => Members::start(&effort.quorate_bin, 3, &[], None)?,
+        _ => Members::at(&effort.quorate_bin, endpoints.to_vec())?,
+    };
+    let mut created = Vec::new();
+    let created_all = ["strong", "eventual", "serial", "causal"].into_iter().try_for_each(|name| {
+        let kind = if name == "serial" { "eventual" } else { name };
+        let create = format!("keyspace create costs-{name} --kind {kind}");
+        members.run(&create).map(|_| created.push(name))
+    });
+    let measured = match created_all {
+        Ok(()) => report_levels(effort, &members).await,
+        failed => failed,
+    };
+    for name in created {
+        members.run(&format!("keyspace delete costs-{name} --force"))?;
+    }
+    measured
+}
+
+async fn report_levels(effort: &Effort, members: &Members) -> Result<()> {
+    let (strong, eventual, causal) = (&["costs-strong"], &["costs-eventual"], &["costs-causal"]);
+    let serial = &["costs-serial"];
+    let write = Line { keyspaces: strong, clients: 1, call: Call::Put(1), ..usual(members) };
     let read = Line { call: Call::Get(1), ..write };
     let in_session = |data: Data| data.in_session(&Session::new());
     let sequential = |data: Data| data.level(Level::Sequential).in_session(&Session::new());
     let bounded = |data: Data| data.local(Some(Duration::from_millis(200)));
-    let (eventual, causal) = (&["eventual"], &["causal"]);
+    let (one, two) = (|data: Data| data.quorums(1, 1), |data: Data| data.quorums(2, 2));
     // Writes come before the reads of their keys.
     let lines = [
         Line { name: "strong write", ..write },
@@ -94,37 +116,23 @@ pub async fn levels(effort: &Effort) -> Result<()> {
         Line { name: "read that is at most 200 ms old", level: bounded, ..read },
         Line { name: "local read", level: |data| data.local(None), ..read },
         Line { name: "  beside 64 writers", level: |data| data.local(None), writers: 64, ..read },
-        Line { name: "serial write", keyspaces: eventual, level: Data::serial, ..write },
-        Line { name: "serial read", keyspaces: eventual, level: Data::serial, ..read },
-        Line {
-            name: "eventual write, W = 1",
-            keyspaces: eventual,
-            level: |it| it.quorums(1, 1),
-            ..write
-        },
-        Line {
-            name: "eventual write, W = 2",
-            keyspaces: eventual,
-            level: |it| it.quorums(2, 2),
-            ..write
-        },
-        Line {
-            name: "eventual read, R = 1",
-            keyspaces: eventual,
-            level: |it| it.quorums(1, 1),
-            ..read
-        },
-        Line {
-            name: "eventual read, R = 2",
-            keyspaces: eventual,
-            level: |it| it.quorums(2, 2),
-            ..read
-        },
+        Line { name: "serial write", keyspaces: serial, level: Data::serial, ..write },
+        Line { name: "serial read", keyspaces: serial, level: Data::serial, ..read },
+        Line { name: "eventual write, W = 1", keyspaces: eventual, level: one, ..write },
+        Line { name: "eventual write, W = 2", keyspaces: eventual, level: two, ..write },
+        Line { name: "eventual read, R = 1", keyspaces: eventual, level: one, ..read },
+        Line { name: "eventual read, R = 2", keyspaces: eventual, level: two, ..read },
         Line { name: "causal write in a session", keyspaces: causal, level: in_session, ..write },
         Line { name: "causal read in a session", keyspaces: causal, level: in_session, ..read },
+        Line {
+            name: "  after a write at another member",
+            keyspaces: causal,
+            call: Call::GetAfterPut,
+            ..read
+        },
     ];
     report(effort, &lines).await?;
-    report_disk(&members)
+    report_disk(members)
 }
 
 /// A million keys beside 100,000.
@@ -145,14 +153,18 @@ pub async fn sizes(effort: &Effort) -> Result<()> {
 /// One member on one core and on two.
 pub async fn cores(effort: &Effort) -> Result<()> {
     let (one, two) = (start(effort, 1, Some("0"))?, start(effort, 1, Some("0,1"))?);
+    let both = &["eventual", "eventual-2"];
+    for members in [&one, &two] {
+        members.run("keyspace create eventual-2 --kind eventual")?;
+    }
     let (one, two) = (usual(&one), Line { name: "  two cores", is_compared: true, ..usual(&two) });
     let lines = [
         Line { name: "puts, one group, one core", ..one },
         two,
         Line { name: "puts over 8 shards, one core", keyspaces: &["sharded"], ..one },
         Line { keyspaces: &["sharded"], ..two },
-        Line { name: "eventual puts, one core", keyspaces: &["eventual"], ..one },
-        Line { keyspaces: &["eventual"], ..two },
+        Line { name: "puts over 2 eventual keyspaces, one core", keyspaces: both, ..one },
+        Line { keyspaces: both, ..two },
     ];
     report(effort, &lines).await
 }
