@@ -105,7 +105,11 @@ impl Members {
         match command.current_dir(self.directory()).env("XDG_STATE_HOME", self.directory()).output()
         {
             Ok(output) if output.status.success() => Ok(output.stdout),
-            other => Err(Failure::Wrong(format!("`{line}` has failed: {other:?}"))),
+            Ok(output) => {
+                let why = String::from_utf8_lossy(&output.stderr);
+                Err(Failure::Wrong(format!("`{line}` has failed: {}", why.trim())))
+            }
+            Err(error) => Err(file_failure("run", &self.program[0])(error)),
         }
     }
 

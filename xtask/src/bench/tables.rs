@@ -1,7 +1,7 @@
 //! The benchmarks that compare Quorate with itself: kinds of keyspaces, levels of calls, sizes and cores.
 
 use super::calls::{Call, Line, SHARDS, fill, report, report_disk};
-use super::failure::{Result, wrong};
+use super::failure::{Failure, Result, wrong};
 use super::members::{Effort, Members};
 use quorate_client::Data;
 use quorate_client::data::Session;
@@ -82,6 +82,9 @@ pub async fn levels(effort: &Effort, endpoints: &[String]) -> Result<()> {
         [] => Members::start(&effort.quorate_bin, 3, &[], None)?,
         _ => Members::at(&effort.quorate_bin, endpoints.to_vec())?,
     };
+    for node in 0..endpoints.len() {
+        members.client([node])?.data().get("connect").await.map_err(wrong)?;
+    }
     let mut created = Vec::new();
     let created_all = ["strong", "eventual", "serial", "causal"].into_iter().try_for_each(|name| {
         let kind = if name == "serial" { "eventual" } else { name };
@@ -89,7 +92,11 @@ pub async fn levels(effort: &Effort, endpoints: &[String]) -> Result<()> {
         members.run(&create).map(|_| created.push(name))
     });
     let measured = match created_all {
-        Ok(()) => report_levels(effort, &members).await,
+        Ok(()) => tokio::select! {
+            biased;
+            _ = tokio::signal::ctrl_c() => Err(Failure::Interrupted),
+            measured = report_levels(effort, &members) => measured,
+        },
         failed => failed,
     };
     for name in created {

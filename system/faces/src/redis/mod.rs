@@ -101,6 +101,7 @@ fn told(failure: &Failure) -> String {
                 .to_owned()
         }
         Failure::MissingWrite { .. } => format!("TRYAGAIN {failure}"),
+        Failure::Stopped => format!("ERR {failure}, or the keyspace was deleted"),
         other => format!("ERR {other}"),
     }
 }
