@@ -16,7 +16,8 @@ pub enum Call {
     Step(Step),
     /// A linearizable view answers the query.
     Query(Query),
-    /// Waits for at most this many milliseconds until a transaction has no intent. The reply is `Done`, or `Changed` when the time is over.
+    /// Waits for at most this many milliseconds until a transaction has no intent. The reply is `Done`, or `Changed`
+    /// when the time is over.
     Await(TransactionId, u64),
     /// Answers [`Query::Changes`] from any view, when there are changes or after a time-out.
     Poll(Query),
@@ -104,7 +105,8 @@ pub trait Cluster {
     fn groups(&self) -> Vec<u64>;
     /// Gives access to the memory of this process.
     fn memory<T>(&self, work: impl FnOnce(&mut Memory) -> T) -> T;
-    /// Makes calls to groups at the same time, and returns their results in the same order. Each call ends after a bounded time.
+    /// Makes calls to groups at the same time, and returns their results in the same order. Each call ends after a
+    /// bounded time.
     fn call(&self, calls: Vec<(u64, Call)>) -> impl Future<Output = Vec<Result<Reply, Lost>>>;
     /// Answers a query at once from this member's replica of a group, which may be behind. `None` without a replica.
     fn ask_own_replica(&self, _group: u64, _query: &Query) -> Option<Reply> {
@@ -175,9 +177,11 @@ pub(crate) async fn call_one(
     cluster.call(vec![(group, call)]).await.pop().expect("each call has a result")
 }
 
-/// Makes calls at the same time, and repeats those whose replies are missing. A second copy of each call must be harmless.
+/// Makes calls at the same time, and repeats those whose replies are missing. A second copy of each call must be
+/// harmless.
 ///
-/// On a lossy or slow network, a round over many shards often lacks one reply. If that ended the attempt, a transaction of all shards would rarely commit.
+/// On a lossy or slow network, a round over many shards often lacks one reply. If that ended the attempt, a transaction
+/// of all shards would rarely commit.
 pub(crate) async fn call_repeating(
     cluster: &impl Cluster,
     calls: Vec<(u64, Call)>,

@@ -90,8 +90,8 @@ pub async fn execute(cluster: &impl Cluster, request: &Request) -> Result<Outcom
     }
 }
 
-/// Ends a transaction whose key `outdated` has another version, unless an earlier attempt has made that version. No later attempt can succeed, so the home
-/// needs no record of this one.
+/// Ends a transaction whose key `outdated` has another version, unless an earlier attempt has made that version. No
+/// later attempt can succeed, so the home needs no record of this one.
 async fn fail(
     cluster: &impl Cluster,
     request: &Request,
@@ -169,7 +169,8 @@ fn repeated(first: &OperationRecord, txn: &Txn) -> Result<Outcome, Setback> {
     Ok(Outcome { answer, revision: first.revision, outdated: None })
 }
 
-/// Reads all shards, and then checks that no key has changed. Between the two rounds, all keys had these values at once.
+/// Reads all shards, and then checks that no key has changed. Between the two rounds, all keys had these values at
+/// once.
 async fn read_twice(
     cluster: &impl Cluster,
     plan: &Plan<'_>,
@@ -226,7 +227,8 @@ async fn with_locks(
     }
     let prepare = |(group, part): (&u64, &Part)| {
         let mut part = part.clone();
-        // A repeat looks for the operation id at the owner of the first key. A lock on a range does not prove that the home owns that key, but this read does.
+        // A repeat looks for the operation id at the owner of the first key. A lock on a range does not prove that the
+        // home owns that key, but this read does.
         if *group == route.home && request.operation.is_some() {
             let range = KeyRange::single(route.first.clone());
             if !part.locks().iter().any(|lock| lock.range == range) {
@@ -253,7 +255,8 @@ async fn with_locks(
     }
 }
 
-/// Asks these groups where a page of a range ends, which has at most `keys` keys in each of them. Returns the range of the page, and the pinned tags.
+/// Asks these groups where a page of a range ends, which has at most `keys` keys in each of them. Returns the range of
+/// the page, and the pinned tags.
 pub(crate) async fn peek(
     cluster: &impl Cluster,
     groups: &[u64],
@@ -271,8 +274,8 @@ pub(crate) async fn peek(
     Ok((page, peeks.into_iter().flat_map(|Peek { pinned, .. }| pinned).collect()))
 }
 
-/// Reads at most `limit` first keys of a range, as they are at one moment. Also returns the first key of the rest, if keys may follow. A page can be empty
-/// although keys follow.
+/// Reads at most `limit` first keys of a range, as they are at one moment. Also returns the first key of the rest, if
+/// keys may follow. A page can be empty although keys follow.
 ///
 /// # Errors
 /// As [`execute`].

@@ -8,7 +8,7 @@ use crate::core::CoreLinks;
 use crate::core_thread::{self, Connector};
 use crate::fatal::Fatal;
 use crate::gossip::{self, SharedGossip};
-use crate::group::apply::ApplyQueues;
+use crate::group::apply::{ApplyQueues, threads_for_keyspaces};
 use crate::group::{Groups, OpenState};
 use crate::inbox::Inbox;
 use crate::log_disk::Log;
@@ -116,7 +116,7 @@ async fn run(
         stats: Arc::default(),
         catalogue: Arc::default(),
         calls: Arc::new(crate::peers::calls::Calls::new(cuts.clone())),
-        replicas: Arc::new(replicas::Replicas::new(cuts.clone())),
+        replicas: Arc::new(replicas::Replicas::new(cuts.clone(), threads_for_keyspaces())),
         ledgers: Arc::default(),
         cuts,
         full_disks: Arc::default(),

@@ -92,7 +92,8 @@ impl Group {
         self.log.clear();
     }
 
-    /// Gives the group to a leader that opens the synced state or installs it from chunks, and then applies the rest of the log.
+    /// Gives the group to a leader that opens the synced state or installs it from chunks, and then applies the rest of
+    /// the log.
     pub fn reopen(&mut self, leader: NodeId, dice: &mut Dice) -> Result<(), Violation> {
         let (engine, view) = &self.synced;
         let applier = if dice.below(4) > 0 || view.applied().0 == 0 {

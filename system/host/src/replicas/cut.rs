@@ -25,7 +25,8 @@ pub fn get_head(frame: &mut Bytes) -> Option<(GroupId, u64)> {
     Some((GroupId(id & !HAS_CUT), cut))
 }
 
-/// The newest cut that the replicas have recorded. It is on disk, so that a restarted member does not take later writes for earlier ones.
+/// The newest cut that the replicas have recorded. It is on disk, so that a restarted member does not take later writes
+/// for earlier ones.
 pub struct RecordedCut {
     pub known: KnownCut,
     path: PathBuf,
@@ -40,7 +41,8 @@ impl RecordedCut {
         RecordedCut { known, path }
     }
 
-    /// Writes a number if it is newer. A failure is only logged, because a backup must not stop a member whose disk is full.
+    /// Writes a number if it is newer. A failure is only logged, because a backup must not stop a member whose disk is
+    /// full.
     pub fn store(&mut self, cut: KnownCut) {
         if cut.0 <= self.known.0 {
             return;

@@ -1,8 +1,10 @@
-//! Runs the replicas of leaderless keyspaces. The rest of the host passes bytes and group ids, and does not know their kind.
+//! Runs the replicas of leaderless keyspaces. The rest of the host passes bytes and group ids, and does not know their
+//! kind.
 //!
-//! A few threads run the nodes of all leaderless keyspaces ([`crate::replica_thread`]), and each keyspace has one of them. They are not the core, because a node reads the keys that it merges, and a slow disk
-//! must not delay consensus. The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of its
-//! entries are 0. The entries stay in the log until the state engine has their effects on disk.
+//! A few threads run the nodes of all leaderless keyspaces ([`crate::replica_thread`]), and each keyspace has one of
+//! them. They are not the core, because a node reads the keys that it merges, and a slow disk must not delay consensus.
+//! The nodes write to the log of the member, where each group has a journal instead of a consensus log: the terms of
+//! its entries are 0. The entries stay in the log until the state engine has their effects on disk.
 //!
 //! Reads of one replica do not need the thread: everything that a client was told is in the newest view.
 
@@ -36,7 +38,8 @@ use tokio::sync::{Notify, oneshot};
 
 pub type Node = quorate_eventual::Node<Cached<LsmEngine>>;
 
-/// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache serves the reads.
+/// Keys are hashed, so writes land all over a memtable. A small one stays in the processor's cache, and the row cache
+/// serves the reads.
 const ENGINE: Options = Options { memtable_bytes: 8 << 20, ..Options::small() };
 
 /// The size of the row cache.
@@ -175,8 +178,8 @@ fn copies_keys(body: &Body) -> bool {
 }
 
 impl crate::Host {
-    /// What this member holds of a leaderless keyspace, and how many writes were refused for the limit of keys and for that of bytes. `None` for another
-    /// kind.
+    /// What this member holds of a leaderless keyspace, and how many writes were refused for the limit of keys and for
+    /// that of bytes. `None` for another kind.
     pub fn replica_numbers(&self, keyspace: &Keyspace) -> Option<(Usage, [u64; 2])> {
         let group =
             keyspace.kind.is_leaderless().then(|| self.member.services.replicas.group(keyspace))?;
@@ -194,8 +197,8 @@ impl crate::Host {
 
 impl Replicas {
     /// No replicas yet, on a member with these cuts.
-    pub fn new(cuts: Arc<Cuts>) -> Replicas {
-        let queues = (0..crate::group::apply::threads_for_keyspaces()).map(|_| Arc::default());
+    pub fn new(cuts: Arc<Cuts>, threads: usize) -> Replicas {
+        let queues = (0..threads).map(|_| Arc::default());
         Replicas { cuts, queues: queues.collect(), ..Replicas::default() }
     }
 
@@ -288,8 +291,8 @@ impl Replicas {
         }
     }
 
-    /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of the first one.
-    /// Returns the number of the last write in the state.
+    /// Opens a group with the state in its directory. `tail` has the writes of the journal, and `first` the number of
+    /// the first one. Returns the number of the last write in the state.
     ///
     /// # Errors
     /// A sentence for the operator.

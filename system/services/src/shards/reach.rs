@@ -17,8 +17,8 @@ use std::time::Duration;
 /// The pause before a coordinator tries again.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// A request begins no further attempt after this time, so it ends with the first call that times out. Clients wait for 5 s unless they choose otherwise,
-/// and should learn the outcome before.
+/// A request begins no further attempt after this time, so it ends with the first call that times out. Clients wait for
+/// 5 s unless they choose otherwise, and should learn the outcome before.
 const REQUEST_TIME: Duration = serve::CALL_TIME;
 
 /// The answer to a call of another member.
