@@ -8,7 +8,7 @@ use super::cluster::lazy_channel;
 use super::cometbft::{self, Rpc};
 use super::cpu;
 use super::failure::{Result, io_failure, wrong};
-use super::members::{Members, block_on, median};
+use super::members::{Members, block_on, median, quantile};
 use super::server::Server;
 use bytes::Bytes;
 use clap::Args;
@@ -241,12 +241,13 @@ fn measure_proofs(
     engine: &Cached<LsmEngine>,
     policy: &Policy,
 ) -> std::result::Result<(), quorate_ledger::Error> {
+    const PROOFS: usize = 20_000;
     let (newest, mut dice) = (Reader::new(engine).newest()?, quorate_base::Dice::new(1));
     let reader = || Reader::knowing(engine, Some(&newest));
     let size = reader().checkpoint()?.1.size;
     for (what, has_entry) in [("the proof", false), ("the entry and its proof", true)] {
         let mut times = Vec::new();
-        for _ in 0..20_000 {
+        for _ in 0..10 * PROOFS {
             let (index, begun) = (dice.below(size), Instant::now());
             match has_entry {
                 true => drop(reader().proof(index)?),
@@ -254,8 +255,11 @@ fn measure_proofs(
             }
             times.push(begun.elapsed().as_secs_f64() * 1e6);
         }
-        let (median, p99) = (median(&mut times), times[times.len() * 99 / 100]);
-        println!("{what} for a random one of {size} entries: {median:.0} µs, p99 {p99:.0} µs");
+        // The first proofs find the caches empty.
+        for (which, start) in [("first", 0), ("last", 9 * PROOFS)] {
+            let [usual, slow] = [0.5, 0.99].map(|at| quantile(&mut times[start..][..PROOFS], at));
+            println!("{what} among {size}, {which} {PROOFS}: {usual:.0} µs, p99 {slow:.0} µs");
+        }
     }
     (0..1_000).try_for_each(|_| policy.check_proof(&reader().proof(dice.below(size))?).map(drop))
 }
