@@ -202,7 +202,7 @@ impl Cluster for Reach {
         results
     }
 
-    /// By its number, a member has current replicas, old ones, or none.
+    /// A third of the members see the current state of each shard, a third the last synced state, and the rest none.
     fn ask_own_replica(&self, group: u64, query: &Query) -> Option<Reply> {
         let state = self.sim.state();
         let group = state.groups.get(&group)?;

@@ -50,7 +50,7 @@ impl Queue {
     }
 }
 
-/// The number of threads over which keyspaces of one kind are spread: one for every two processors, but at least two.
+/// The number of apply threads for keyspaces, and of threads for leaderless ones: half the processors, from 2 to 8.
 pub fn threads_for_keyspaces() -> usize {
     (quorate_env::processors() / 2).clamp(2, 8)
 }

@@ -46,7 +46,7 @@ struct Thread {
     queue: Arc<WorkQueue>,
     /// The cut that the nodes of this thread have recorded.
     cut: KnownCut,
-    /// The newest cut of all threads.
+    /// The file with the newest cut that any thread has recorded.
     stored_cut: Arc<Mutex<RecordedCut>>,
 }
 
@@ -93,7 +93,7 @@ struct Worker {
     links: ReplicaLinks,
 }
 
-/// Starts the threads of a member.
+/// Starts one thread for each queue of leaderless keyspaces.
 pub fn start(member: &Arc<Member>) -> std::io::Result<Vec<quorate_env::Thread>> {
     let stored = RecordedCut::open(&member.data_dir);
     let (cut, stored_cut) = (stored.known, Arc::new(Mutex::new(stored)));

@@ -212,7 +212,7 @@ impl Replicas {
         &self.queues[(id % self.queues.len() as u64) as usize]
     }
 
-    /// Passes inputs to their keyspaces. Neighbours for the same keyspace are queued together.
+    /// Passes inputs to their keyspaces. Consecutive inputs for one keyspace take its queue's lock once.
     fn push_all(&self, inputs: impl Iterator<Item = (GroupId, Input<Node>)>) {
         let mut inputs = inputs.peekable();
         while let Some(&(id, _)) = inputs.peek() {
