@@ -83,7 +83,8 @@ pub async fn levels(effort: &Effort, endpoints: &[String]) -> Result<()> {
         _ => Members::at(&effort.quorate_bin, endpoints.to_vec())?,
     };
     for node in 0..endpoints.len() {
-        members.client([node])?.data().get("connect").await.map_err(wrong)?;
+        let data = members.client([node])?.data().within(Duration::from_secs(3));
+        data.get("connect").await.map_err(wrong)?;
     }
     let mut created = Vec::new();
     let created_all = ["strong", "eventual", "serial", "causal"].into_iter().try_for_each(|name| {
